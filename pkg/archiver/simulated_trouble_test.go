@@ -110,6 +110,7 @@ var troubles = []struct {
 		for name, o := range w.store.objects {
 			if w.now.Sub(o.at) > age {
 				delete(w.store.objects, name)
+				w.expired = append(w.expired, name)
 			}
 		}
 	}},

@@ -54,6 +54,10 @@ func (w *world) checkJoins(place *archive.Archive) {
 		return
 	}
 	for _, l := range lines {
+		inLine := func(object string) bool { return strings.HasPrefix(object, l.Name+"/") }
+		if w.jumped && slices.ContainsFunc(w.expired, inLine) {
+			continue // with a wrong clock, the oldest objects can be in the middle of the timeline, so the loss is real
+		}
 		if lost := l.LostPeriods(); len(lost) > 0 && !slices.ContainsFunc(l.Bases, func(f *archive.Folder) bool { return len(f.Gaps()) > 0 }) {
 			w.fail("%s seems to have lost %v", l.Name, lost)
 		}

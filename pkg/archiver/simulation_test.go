@@ -48,6 +48,7 @@ type world struct {
 	damaged      bool                  // archived objects were deleted or hidden
 	recovered    bool                  // it was damaged, but the archivers have had time to store the newest state again
 	pruned       []string              // the folders that prune has deleted while an archiver still followed them
+	expired      []string              // the objects that a rule of the store has deleted
 	spoolDeleted bool                  // a spool was deleted
 	unanswered   map[int64]bool        // the TTLs that an archiver has requested in vain; each grant has another one
 }
@@ -318,7 +319,7 @@ func (w *world) hostsRunning() (all []*host) {
 var regressionSeeds = []uint64{
 	1, 2, 3, 4, 5, 6, 94, 2515564523, 3730260359, 1041393474, 3849209641, 651846425, 3701173504, 2428861090, 2609639316,
 	1829556212, 4164313884, 2764793120, 948767153, 411153513, 2409960546, 3620380711, 2047579355, 2088005712, 3491306740,
-	1182204533, 3094564313, 1368085764, 3617121913, 2460532283, 3667528372, 3080540827, 2898418885, 992457577,
+	1182204533, 3094564313, 1368085764, 3617121913, 2460532283, 3667528372, 3080540827, 2898418885, 992457577, 465578155,
 }
 
 // TestSimulation checks archivers during random failures (A1, A2). SIMULATION=seed repeats a failed run.
