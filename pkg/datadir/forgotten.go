@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/memberdir"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 
@@ -27,8 +28,9 @@ import (
 //
 // An error means that the answer is unknown. It is an [fs.PathError] if that snapshot is unreadable or damaged.
 func Forgotten(dir, walDir string) (bool, error) {
+	files := memberdir.Of(dir)
 	if walDir == "" {
-		walDir = WALDir(dir)
+		walDir = files.WAL()
 	}
 	r, err := NewReader(walDir)
 	if err != nil {
@@ -58,7 +60,7 @@ func Forgotten(dir, walDir string) (bool, error) {
 		case record.State != nil && began == 0:
 			began = record.State.GetTerm()
 		case record.Snapshot.GetIndex() > 0: // the leader has sent it instead of the entries
-			known, err := knownBefore(SnapDir(dir), record.Snapshot, member)
+			known, err := knownBefore(files.Snap(), record.Snapshot, member)
 			if err != nil {
 				return false, &fs.PathError{Op: "check for an earlier loss of data in", Path: dir, Err: err}
 			}

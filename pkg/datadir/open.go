@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/memberdir"
 )
 
 // Options tell Open where to find the parts of a data directory.
@@ -52,13 +53,13 @@ func Open(dir string, opts Options) (*Dir, error) {
 // log. It does not check a log outside of the data directory.
 func InUse(dir string) error {
 	if member, err := findMember(dir); err == nil {
-		switch f, err := lockShared(filepath.Join(member, "snap", "db")); {
+		switch f, err := lockShared(member.DB()); {
 		case err == nil:
 			durable.Release(f)
 		case errors.Is(err, ErrInUse):
 			return err
 		}
-		dir = filepath.Join(member, "wal")
+		dir = member.WAL()
 	}
 	return logLocked(dir)
 }
@@ -93,8 +94,7 @@ func find(dir string, opts Options) (*Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &Dir{SnapDir: filepath.Join(member, "snap"), WALDir: filepath.Join(member, "wal")}
-	d.DB = filepath.Join(d.SnapDir, "db")
+	d := &Dir{SnapDir: member.Snap(), WALDir: member.WAL(), DB: member.DB()}
 	if opts.WALDir != "" {
 		d.WALDir = opts.WALDir
 	}
@@ -108,7 +108,7 @@ func find(dir string, opts Options) (*Dir, error) {
 }
 
 // findMember returns the directory member, given a data directory or the directory member itself.
-func findMember(dir string) (string, error) {
+func findMember(dir string) (memberdir.Dir, error) {
 	if err := require(dir, fs.FileMode.IsDir, "a directory"); err != nil {
 		return "", err
 	}
@@ -125,10 +125,8 @@ func findMember(dir string) (string, error) {
 		has[e.Name()] = true
 	}
 	switch {
-	case has["member"]:
-		return filepath.Join(dir, "member"), nil
-	case has["snap"]:
-		return dir, nil
+	case has["member"], has["snap"]:
+		return memberdir.Of(dir), nil
 	case len(names) == 0:
 		return "", fmt.Errorf("%w: it is empty", ErrNotDataDir)
 	default:

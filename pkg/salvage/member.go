@@ -21,6 +21,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/memberdir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
@@ -171,7 +172,7 @@ func withoutLog(ctx context.Context, cfg Config, src Source, err error) error {
 		cfg.Sources = []Source{{Dir: dir, WALDir: src.WALDir}}
 		return hint.New(err, "give the data directory, so that its WAL is used, too: %s", command(cfg, nil))
 	}
-	path := datadir.DBPath(src.Dir)
+	path := memberdir.Of(src.Dir).DB()
 	others := slices.DeleteFunc(slices.Clone(cfg.Sources), func(other Source) bool { return other == src })
 	hasKeys, keysErr := repair.HasKeys(ctx, path)
 	if hasKeys && len(others) == 0 {

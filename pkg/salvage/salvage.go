@@ -15,7 +15,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
-	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/memberdir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 )
@@ -69,7 +69,8 @@ func checkOutput(cfg Config) error {
 	}
 	output := resolved(filepath.Dir(cfg.Output)) + string(filepath.Separator)
 	for _, src := range cfg.Sources {
-		for _, dir := range []string{src.Dir, cmp.Or(src.WALDir, datadir.WALDir(src.Dir)), datadir.SnapDir(src.Dir)} {
+		files := memberdir.Of(src.Dir)
+		for _, dir := range []string{src.Dir, cmp.Or(src.WALDir, files.WAL()), files.Snap()} {
 			if strings.HasPrefix(output, resolved(dir)+string(filepath.Separator)) {
 				return hint.New(fmt.Errorf("%w: the snapshot %s would be in the directory %s, which must not change", ErrConfig, cfg.Output, dir),
 					"choose another directory for the snapshot")

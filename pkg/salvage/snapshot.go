@@ -11,6 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/memberdir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
@@ -38,7 +39,7 @@ func salvageWithoutLog(ctx context.Context, cfg Config, err error) (*Report, err
 	if !cfg.AllowDataLoss || !errors.Is(err, errOnlyDatabase) {
 		return nil, err
 	}
-	cfg.Sources = []Source{{Dir: datadir.DBPath(cfg.Sources[0].Dir)}}
+	cfg.Sources = []Source{{Dir: memberdir.Of(cfg.Sources[0].Dir).DB()}}
 	return salvageFile(ctx, cfg)
 }
 
