@@ -133,7 +133,7 @@ func TestNoSnapshot(t *testing.T) {
 func TestLeftInLog(t *testing.T) {
 	t.Parallel()
 	for path, want := range map[string]string{
-		"/var/lib/etcd/member/snap/db": "--seen-data-dir /var/lib/etcd)",
+		"/var/lib/etcd/member/snap/db": "salvage /var/lib/etcd -o",
 		"/backup/member/snap/db.old":   "",
 		"/backup/snapshot.db":          "",
 		"standard input":               "",

@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/memberdir"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
@@ -120,8 +121,11 @@ func isDirectory(path string) error {
 	case len(entries) == 0:
 		return hint.New(fmt.Errorf("%w: %s is an empty directory", ErrWrongFile, path), "if an archive should be there, mount it first")
 	}
-	return hint.New(fmt.Errorf("%w: %s is a directory", ErrWrongFile, path),
-		"give a snapshot file; in the data directory of a stopped member, that is member/snap/db")
+	refusal := fmt.Errorf("%w: %s is a directory", ErrWrongFile, path)
+	if _, err := os.Stat(memberdir.Of(path).DB()); err == nil {
+		return hint.New(refusal, "make a snapshot from this member's database and WAL: etcdctl-snapshot-x salvage %s -o salvaged.db", hint.Path(path))
+	}
+	return hint.New(refusal, "give a snapshot file")
 }
 
 // openRegular opens path if it is a regular file, because opening anything else could block.

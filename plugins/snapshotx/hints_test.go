@@ -57,6 +57,7 @@ func situations() map[string]situation {
 		"restore where data is":       {given: "mkdir -p default.etcd/member default.etcd.old/default.etcd/member", line: "etcdctl-snapshot-x restore $SNAPSHOT"},
 		"restore into no directory":   {line: "etcdctl-snapshot-x restore $SNAPSHOT --data-dir new/er/m1"},
 		"restore of a database":       {given: "head -c -32 $SNAPSHOT >s.db", line: "etcdctl-snapshot-x restore s.db"},
+		"restore of a data directory": {given: "etcdctl-snapshot-x restore $SNAPSHOT --data-dir old", line: "etcdctl-snapshot-x restore old", then: "etcdctl-snapshot-x restore salvaged.db"},
 		"restore of a wrong hash":     {given: moved + "truncate -s -1 s.db && echo >>s.db", line: "etcdctl-snapshot-x restore s.db"},
 		"restore too low":             {line: "etcdctl-snapshot-x restore $SNAPSHOT --seen-revision 500 --bump-revision 5 --mark-compacted"},
 		"salvage of one of three":     {given: three, line: "etcdctl-snapshot-x salvage m1.etcd -o s.db", then: "etcdctl-snapshot-x verify s.db"},
