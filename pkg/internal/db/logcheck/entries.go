@@ -9,6 +9,7 @@ import (
 // entry is a request in the log.
 type entry struct {
 	index   uint64
+	term    uint64
 	request *pb.InternalRaftRequest
 	later   bool // it follows the consistent index of the database
 	certain bool // it has not overwritten another entry, and was not overwritten
@@ -36,7 +37,8 @@ type span struct{ from, to string }
 // comparison collects what the entries may have done, and what they would do to the final state.
 type comparison struct {
 	*state
-	now position
+	now       position
+	writeTerm uint64 // of the last entry with operations on keys
 
 	compaction position // last entry that may have compacted the database
 	revocation position // last entry that may have revoked any lease
@@ -44,7 +46,7 @@ type comparison struct {
 
 	mayDelete   map[span]*demand // last entry that may have deleted a range
 	wouldDelete map[span]*demand // last entry that would delete a range in the final state
-	written     map[write]bool   // by any branch of any applied entry
+	written     map[write]puts   // by any branch of any applied entry
 	shapes      map[shape]bool   // of these puts
 	requested   map[int64]bool   // revisions at which any entry asks for a compaction
 	authChanges []entry
@@ -52,7 +54,7 @@ type comparison struct {
 
 func newComparison(final *state) *comparison {
 	return &comparison{
-		state: final, mayDelete: map[span]*demand{}, wouldDelete: map[span]*demand{}, written: map[write]bool{},
+		state: final, mayDelete: map[span]*demand{}, wouldDelete: map[span]*demand{}, written: map[write]puts{},
 		shapes: map[shape]bool{}, requested: map[int64]bool{},
 	}
 }
@@ -63,6 +65,9 @@ func (c *comparison) add(e entry) {
 	c.now++
 	r := e.request
 	ops := logentry.Operations(r)
+	if len(ops) > 0 {
+		c.writeTerm = e.term
+	}
 	if logentry.ChangesAuth(r) {
 		c.authChanges = append(c.authChanges, e)
 	}
@@ -126,7 +131,8 @@ func (c *comparison) mayPut(put *pb.PutRequest, expected int64, later bool) {
 	if later {
 		return
 	}
-	c.written[w] = true
+	c.written[w] = puts{count: c.written[w].count + 1, lastTerm: c.writeTerm}
+	k.inherits = k.inherits || put.IgnoreValue || put.IgnoreLease
 	c.shapes[shape{k, len(put.Value), put.IgnoreValue}] = true
 	k.removable = k.removable || put.Lease != 0 || put.IgnoreLease
 	if k.exists() && expected < k.last().revision && w.results(len(k.records)-1) {

@@ -7,7 +7,7 @@
 //   - No change is missing (changes.go). After the last entry that can have given a key or a lease its final state,
 //     all entries ran on that state. So none of them may be an entry that would certainly change it.
 //   - No value differs (values.go). From the first revision on that the log has provably written, each value in the
-//     database is the value of a put.
+//     database is the value of a put. No put has been applied twice (repeated.go).
 //
 // An entry that etcd may have refused is never certain (refusals.go). The first rule also applies to users and roles
 // (auth.go). The records of each key must fit each other, too (history.go). A free page can show that a put
@@ -91,7 +91,7 @@ func (db Database) Compare(ctx context.Context, walDir string, log *datadir.Info
 	}
 	proven, missing := c.checkChanges()
 	from, different := c.checkValues(proven, SinceEmpty(log))
-	if err := cmp.Or(missing, different, c.checkAuth(db.AuthIndex), c.checkMarks(db, from)); err != nil {
+	if err := cmp.Or(missing, different, c.checkRepeated(proven), c.checkAuth(db.AuthIndex), c.checkMarks(db, from)); err != nil {
 		return 0, fmt.Errorf("%.0w%s contradicts the WAL: %w", snapshot.ErrCorrupt, db.Name, err)
 	}
 	if broken != nil {
@@ -132,7 +132,7 @@ func read(ctx context.Context, walDir string, log *datadir.Info, applied uint64,
 		}
 		index := rec.Entry.GetIndex()
 		// --force-new-cluster can overwrite entries that the database has applied, and etcd then skips the new ones.
-		e := entry{index: index, later: index > applied, certain: index > highest && log.Stands(rec.Entry)}
+		e := entry{index: index, term: rec.Entry.GetTerm(), later: index > applied, certain: index > highest && log.Stands(rec.Entry)}
 		highest = max(highest, index)
 		if rec.Entry.GetType() != raftpb.EntryNormal {
 			continue

@@ -33,6 +33,7 @@ type key struct {
 	puts    []position // of the entries that have written the key, whatever its state was
 
 	removable bool // an entry may have deleted it, or given it a lease
+	inherits  bool // a put has ignore_value or ignore_lease
 }
 
 // record is a change of a key.

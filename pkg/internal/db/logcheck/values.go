@@ -143,7 +143,7 @@ func (c *comparison) lastInherited() (revision int64) {
 // explains reports whether any put in the log can have resulted in record i of a key.
 func (c *comparison) explains(k *key, i int) bool {
 	causes := k.causes(i)
-	return slices.ContainsFunc(causes[:], func(w write) bool { return c.written[w] })
+	return slices.ContainsFunc(causes[:], func(w write) bool { return c.written[w].count > 0 })
 }
 
 // witnessed returns the revision of the last necessary witness, or noRevision if there are too few.
