@@ -21,7 +21,7 @@ func localPaths() []string {
 	const cli, procedures = "plugins/etcdrestore/internal/commands/cli.", "plugins/etcdrestore/internal/procedures/"
 	return []string{
 		"internal/link/nodeprogram", "pkg/bucket/internal/s3/awsconfig", "internal/base/durable",
-		"pkg/newfile", "pkg/snapshot", "plugins/internal/archiveinput", "plugins/internal/savefile",
+		"pkg/newfile", "pkg/snapshot", "pkg/internal/db/memberdir", "plugins/internal/archiveinput", "plugins/internal/savefile",
 		"pkg/noderebuild.inCopy", "pkg/noderebuild.Plan.missingFor", "pkg/noderestore.identify", "pkg/staticpod.Read", "pkg/staticpod.File.isNamed",
 		"internal/base/filemode", "internal/base/scratch", "pkg/archive.Archive.cachePath", "pkg/transport/ssh.link",
 		cli + "ClusterOptions.wrongKubeconfig", cli + "Options.OpenHosts", cli + "hostsFile", cli + "noKubeconfig", cli + "Machine",
