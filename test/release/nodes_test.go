@@ -68,5 +68,6 @@ func restoreFromOtherProcessor(t *testing.T, dist string) {
 	}
 	run(t, dir, nil, etcdtest.Binary(t, etcdtest.V37, "etcdctl"), "--endpoints", c.Endpoints()[0], "snapshot", "save", "etcd.db")
 	c.Stop(t)
-	t.Log(run(t, top(t), nil, "go", "run", "./test/bench/laptop", "-plugin", dir+"/plugin", "-snapshot", dir+"/etcd.db", "-latency", "0", "-rate", "1000"))
+	// The limits are for the slow link of the benchmark. On a fast link, the plugin stops compressing.
+	t.Log(run(t, top(t), nil, "go", "run", "./test/bench/laptop", "-plugin", dir+"/plugin", "-snapshot", dir+"/etcd.db", "-latency", "0"))
 }
