@@ -14,8 +14,8 @@ type puts struct {
 // A lost write can leave an old consistent index next to newer keys. At its next start, etcd applies some entries again.
 // All later revisions shift, so a transaction that etcd had acknowledged can now fail.
 //
-// If clients have written in a later term, they may rely on the shifted revisions. The database is then what the
-// member has served, and a repair would lose their writes.
+// If clients have written in a later term, they may rely on the shifted revisions. The check then accepts the
+// database, because a repair would lose their writes.
 func (c *comparison) checkRepeated(proven int64) (err error) {
 	first := int64(noRevision)
 	for _, k := range c.keys {
