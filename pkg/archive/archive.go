@@ -18,7 +18,7 @@ var (
 	ErrNotCovered = reason.New(reason.NotArchived, "this was not archived")
 	// ErrAmbiguous is returned if two timelines cover a moment, or if the newest state lacks nearly all
 	// keys.
-	ErrAmbiguous = errors.New("two histories cover this")
+	ErrAmbiguous = errors.New("several timelines match")
 	// ErrGap is returned if changes are missing, but later ones exist.
 	ErrGap = reason.New(reason.ArchiveGap, "the archive has a gap")
 )

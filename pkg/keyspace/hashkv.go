@@ -15,7 +15,7 @@ var (
 	// ErrCompacted is returned for a revision below the compacted one.
 	ErrCompacted = errors.New("revision has been compacted")
 	// ErrFuture is returned for a revision that the database has not reached.
-	ErrFuture = errors.New("revision lies in the future")
+	ErrFuture = errors.New("revision is in the future")
 )
 
 // Hash is the answer to a HashKV request. Two members for which all three fields are equal have the same keys

@@ -23,7 +23,7 @@ var (
 	// ErrExists is returned if the file exists and must not be replaced.
 	ErrExists = reason.New(reason.FileExists, "file exists")
 	// ErrTarget is returned if the path cannot be the name of a new file.
-	ErrTarget = errors.New("not a place for a file")
+	ErrTarget = errors.New("invalid output path")
 	// ErrNoSpace is returned if the file system has too little free space.
 	ErrNoSpace = reason.New(reason.NoSpaceForFile, "not enough space")
 )

@@ -202,7 +202,7 @@ func testLsRevision(t *testing.T, file string) {
 	if got.out != "pod/web-1-a\n" || got.code != 0 {
 		t.Errorf("%+v", got)
 	}
-	for revision, want := range map[string]string{"1000": "revision lies in the future", "-3": "must not be negative"} {
+	for revision, want := range map[string]string{"1000": "revision is in the future", "-3": "must not be negative"} {
 		if got := run(t, "ls", file, "po", "--revision", revision); got.code != 2 || !strings.Contains(got.err, want) || !strings.Contains(got.err, "hint: ") {
 			t.Errorf("%+v", got)
 		}

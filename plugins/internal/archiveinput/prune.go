@@ -32,10 +32,10 @@ such period (in UTC) stays longer, without its changes. Give these flags every
 time: without them, prune deletes those snapshots. The archive remembers its
 last policy, and prune warns if it keeps less than that.
 
-Give a key of the archive; the writing key is enough. It seals the records which
-show that the deleted objects are not lost. Use credentials that allow deleting
-objects: the archivers in the cluster do not need this permission. If prune is
-interrupted, run it again.`
+Give a key of the archive; the writing key is enough. prune authenticates its
+records with it, so that readers do not report the deleted objects as lost. Use
+credentials that allow deleting objects: the archivers in the cluster do not
+need this permission. If prune is interrupted, run it again.`
 
 // AddFlags adds the flags to fs.
 func (p *Prune) AddFlags(fs *pflag.FlagSet) {

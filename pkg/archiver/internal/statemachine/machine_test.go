@@ -517,7 +517,7 @@ func TestMachine(t *testing.T) {
 			{Failed{archive.ErrKey}, "looking: Finish: the key of the archive"},
 		}},
 		"two newest timelines": {Machine{}, []step{
-			{Failed{archive.ErrAmbiguous}, "looking: Finish: two histories cover this"},
+			{Failed{archive.ErrAmbiguous}, "looking: Finish: several timelines match"},
 		}},
 		"the store refuses access at the start": {Machine{}, []step{
 			{Failed{bucket.ErrDenied}, "looking: Finish: the store refuses"},
