@@ -119,6 +119,6 @@ func LeftInLog(path string) string {
 		return ""
 	}
 	return fmt.Sprintf("%s is the database of a member: newer changes may be only in the member's WAL, and are not restored. "+
-		"If that WAL still exists, etcdctl-snapshot-x restore --seen-data-dir %s only counts them for the new revision. "+
-		"To keep them, use: etcdctl-snapshot-x salvage %[2]s -o salvaged.db", path, hint.Path(dir))
+		"The flag --seen-data-dir %s only counts them for the new revision. "+
+		"To keep them, if that WAL still exists, use: etcdctl-snapshot-x salvage %[2]s -o salvaged.db", path, hint.Path(dir))
 }

@@ -208,6 +208,9 @@ func Check(path string, replace bool) error {
 	}
 	info, err := os.Lstat(path)
 	switch {
+	case errors.Is(err, fs.ErrNotExist) && os.IsPathSeparator(path[len(path)-1]):
+		return hint.New(fmt.Errorf("%s: %w: it has no file name", path, ErrTarget),
+			"give a path such as %s, and create its directory: mkdir -p %s", filepath.Join(path, "snapshot.db"), hint.Path(path))
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
 		return checkParent(filepath.Dir(path))
 	case err != nil:

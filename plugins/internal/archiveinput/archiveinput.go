@@ -35,7 +35,7 @@ type Access struct {
 const keyVariable = "ETCDCTL_ARCHIVE_KEY"
 
 // keyHint is the hint for a key file that does not exist.
-const keyHint = "give " + ReadKeyFile + " or " + WriteKeyFile + ", which `archive install` or `archive keygen` has created"
+const keyHint = "give " + ReadKeyFile + " to read the archive, or " + WriteKeyFile + " to write it; `archive install` or `archive keygen` has created both"
 
 // AddFlags adds the flags to fs that are needed to read and to write.
 func (a *Access) AddFlags(fs *pflag.FlagSet) {
