@@ -129,7 +129,7 @@ func newRoot(streams cli.Streams, opts *cli.Options) *cobra.Command {
 	root := &cobra.Command{
 		Use:         "kubectl-etcd_restore",
 		Annotations: map[string]string{cobra.CommandDisplayNameAnnotation: opts.Program},
-		Short:       "Back up and restore the etcd of a kubeadm cluster",
+		Short:       "Back up and restore etcd in a kubeadm cluster or a StatefulSet",
 		Long: `Commands reach all control-plane nodes through the API server, or with --ssh.
 With external etcd, always use --ssh, and list the etcd hosts, too. The "node"
 commands run as root on one node, and work only on that node. Without a command,

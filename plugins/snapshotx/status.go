@@ -28,11 +28,17 @@ or gzip, or - for standard input. It is never modified.
 If the file is larger than 64 MiB, its SHA-256 is only checked with -w json;
 otherwise a message says that it was not checked. -w json also shows the
 SHA-256, members, alarms, authentication, leases, the compacted revision, and
-whether the keys belong to a Kubernetes cluster.`,
+whether the keys belong to a Kubernetes cluster.
+
+For the URL or directory of a continuous backup (an archive), the output lists
+the periods that can be restored, and any gaps.`,
 		Example: `  etcdctl-snapshot-x status snapshot.db -w table
 
   # Does the SHA-256 at the end of the file match?
-  etcdctl-snapshot-x status snapshot.db -w json | jq -r .trailer`,
+  etcdctl-snapshot-x status snapshot.db -w json | jq -r .trailer
+
+  # Which period does a continuous backup cover?
+  etcdctl-snapshot-x status s3://backups/prod --archive-key archive-read.key`,
 		GroupID:     groupInspect,
 		Annotations: map[string]string{archiveinput.Whole: ""},
 		Args:        oneFile,

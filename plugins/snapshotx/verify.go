@@ -29,7 +29,10 @@ decodable and match its revision. The output lists each finding as an error or a
 warning. If there is an error, do not restore the file.
 
 FILE can also be a copy of member/snap/db, which has no SHA-256, compressed with
-zstd or gzip, or - for standard input. It is never modified.`,
+zstd or gzip, or - for standard input. It is never modified.
+
+For the URL or directory of a continuous backup (an archive), verify reads all
+snapshots and changes.`,
 		Example: `  etcdctl-snapshot-x verify snapshot.db
 
   # In a backup job: 5 means damaged, 1 means that it could not be checked

@@ -28,9 +28,10 @@ func NewCmdReady(streams cli.Streams, opts *cli.Options) *cobra.Command {
 		Use:         "ready [URL|SNAPSHOT]",
 		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Itself: "", archiveinput.OnNodes: ""},
 		Short:       "Check the cluster's disaster recovery readiness",
-		Long: `Covers a deleted object, a failed upgrade, and the loss of a member, the quorum,
-all data, all machines or the backup storage. Each answer is yes, with the data
-loss and estimated recovery time; no, with the fix; or unknown, with the reason.
+		Long: `ready checks whether you could recover from a deleted object, a failed upgrade,
+and the loss of a member, the quorum, all data, all machines or the backup
+storage. Each answer is yes, with the data loss and estimated recovery time; no,
+with the fix; or unknown, with the reason.
 
 Run it on the machine from which you would recover. It connects to all hosts,
 reads the backup, runs the preflight checks of a real restore, and decrypts the

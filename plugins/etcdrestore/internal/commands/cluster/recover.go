@@ -35,7 +35,7 @@ members, compacts a full database, or restores. It shows the action and the data
 loss, and asks first. After an interruption, run it again.
 
 A restore uses the newest data among the members, their disks, the installed
-archive, kubeadm's copy, and the argument. To go back in time, use run instead.
+archive, kubeadm's copy, and the argument. To go back in time, use "restore".
 
 If starting a machine could bring the quorum back, recover prints the steps and
 exits with 4. Only --exclude-node leaves out a node. Add --assert-destroyed only
@@ -49,7 +49,8 @@ The risks for --accept are:
   backup        changes since the backup are lost
   divergent     data with another history is set aside, or the backup is from
                 another cluster
-  other-run     your recover did not start the unfinished restore or rejoin
+  other-run     another user or command may have begun the unfinished restore
+                or rejoin
   other-source  the source is not the backup you named
   compaction    old revisions of a full database remain only in a snapshot`,
 		Example: `  # With the API server down: over ssh, or on the only node

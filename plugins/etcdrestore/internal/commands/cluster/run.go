@@ -32,9 +32,9 @@ the old etcd is down on every node, start the new etcd, commit, start the API
 servers, and check the result. If a step before the commit fails, all nodes roll
 back. If this machine disconnects, use "resume" or "status" from any machine.
 
-With --statefulset, this machine scales to zero, replaces the data on the PVCs,
-and scales up. If it disconnects, etcd may stay down until you run "resume" or
-"rollback".
+With --statefulset, the command scales the StatefulSet to zero, replaces the
+data on the PVCs, and scales it up. If this machine disconnects, etcd may stay
+down until you run "resume" or "rollback".
 
 A --hook is a shell command that runs before or after a phase: stage, stop,
 cutover, start, verify, post-restore. It gets the variables ETCD_RESTORE_RUN,

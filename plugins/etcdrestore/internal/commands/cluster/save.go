@@ -51,8 +51,9 @@ the repair is incomplete, it requires --allow-data-loss.
 
 The file appears only when it is complete and its SHA-256 is verified. It
 contains the cluster's secrets, and only you can read it. It is compressed if
-its name ends in .zst or .gz. Otherwise, without a quorum, the node keeps a copy
-that spares the restore an upload; "run" and "cleanup" remove it.`,
+its name ends in .zst or .gz. Without a quorum, an uncompressed snapshot also
+stays on the node, so that the restore needs no upload. "restore" and "cleanup"
+remove that copy.`,
 		Example: `  # With the API server up
   kubectl etcd-restore save
 

@@ -30,8 +30,8 @@ server, and inconsistencies between the nodes, Kubernetes and etcd. Without a
 quorum, it recommends the fix with the least data loss. For each SNAPSHOT, it
 shows what a restore would lose.
 
-It compares the data of healthy members below 64 MB. With more data, that would
-delay writes, so only check does it.
+It compares the data of healthy members if the database is smaller than 64 MB.
+With more data, the comparison would delay writes, so only "check" does it.
 
 The exit code is 0 in all states. In JSON, verdict.state is healthy, degraded,
 down, split (split brain), lost (etcd runs without the cluster's data),
