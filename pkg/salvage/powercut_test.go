@@ -175,7 +175,8 @@ func (j *judge) try(t *testing.T, name string, db []byte, kind string, o *outcom
 		j.answers[content] = j.serve(t, path)
 	}
 	got := j.answers[content]
-	switch diff := etcdtest.Diff(j.withoutOldValues(j.Want.Keys), j.withoutOldValues(got.Keys)); {
+	unchecked := j.lastUnchecked(r)
+	switch diff := etcdtest.Diff(withoutValues(j.Want.Keys, unchecked), withoutValues(got.Keys, unchecked)); {
 	case diff != "" || got.Revision != j.Want.Revision || got.Others != j.Want.Others:
 		t.Errorf("%s is called complete after %+v: revision %d of %d, log after %d, compared from %d\n%.600s\n%.600s",
 			name, r.Repair, got.Revision, j.Want.Revision, j.BeforeLog, r.ComparedFrom, diff, cmp.Diff(j.Want.Others, got.Others))
@@ -186,10 +187,21 @@ func (j *judge) try(t *testing.T, name string, db []byte, kind string, o *outcom
 	}
 }
 
-// withoutOldValues removes the values that are older than the log. Nothing can check them.
-func (r *recording) withoutOldValues(keys []*mvccpb.KeyValue) (all []*mvccpb.KeyValue) {
+// maxUnconfirmed is the largest number of revisions at the beginning of the log whose values may stay unchecked.
+const maxUnconfirmed = 20
+
+// lastUnchecked returns the last revision whose value may be wrong in a complete result. Nothing can check values that
+// are older than the log. Its first conditional writes may have failed, so they do not confirm a value either. Such a
+// value is only excused if the report counts it as unchecked.
+func (r *recording) lastUnchecked(report *Report) int64 {
+	unconfirmed := min(report.ComparedFrom-1, r.BeforeLog+maxUnconfirmed)
+	return max(r.BeforeLog, unconfirmed)
+}
+
+// withoutValues removes the values and leases up to a revision.
+func withoutValues(keys []*mvccpb.KeyValue, revision int64) (all []*mvccpb.KeyValue) {
 	for _, kv := range keys {
-		if kv.ModRevision <= r.BeforeLog {
+		if kv.ModRevision <= revision {
 			kv = &mvccpb.KeyValue{Key: kv.Key, CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version}
 		}
 		all = append(all, kv)
