@@ -55,6 +55,16 @@ func isUnwritable(err error) bool {
 	return errors.Is(err, newfile.ErrNoSpace) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EROFS)
 }
 
+// wasNotCreated reports whether dir is missing because of err, a full or read-only disk. The error alone does not
+// show that, because mkdir may also return it for a directory that exists.
+func wasNotCreated(dir string, err error) bool {
+	if !isUnwritable(err) {
+		return false
+	}
+	_, err = os.Lstat(dir)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
 // fitsInMemory reports whether twice the size of the source is available, because a spare directory may be a tmpfs.
 func (o *NodeSaveOptions) fitsInMemory(ctx context.Context) bool {
 	size, err := o.sourceSize(ctx)
@@ -116,7 +126,7 @@ func lentPath(dir, name string) (string, error) {
 func (o *NodeOptions) openLent(name string) (*os.File, error) {
 	for _, dir := range o.lendingDirs() {
 		path, err := lentPath(dir, name)
-		if isUnwritable(err) { // the directory does not exist
+		if wasNotCreated(dir, err) {
 			continue
 		} else if err != nil {
 			return nil, err
@@ -133,10 +143,11 @@ func (o *NodeOptions) drop(name string) error {
 	var errs []error
 	for _, dir := range o.lendingDirs() {
 		files, err := store.Open(dir)
-		if isUnwritable(err) { // the directory does not exist
+		if wasNotCreated(dir, err) {
 			continue
 		} else if err != nil {
-			return err
+			errs = append(errs, err)
+			continue
 		}
 		errs = append(errs, files.Drop(name))
 		files.Close()
