@@ -35,9 +35,18 @@ const purged = 1000
 // and returns those in the log. more follows them in the log.
 func aged(t *testing.T, id uint64, fill func(*store) requests, more ...any) string {
 	t.Helper()
+	return three(id).makeAged(t, func(s *store) (requests, int) {
+		logged := fill(s)
+		return logged, len(logged)
+	}, more...)
+}
+
+// makeAged is like aged. fill also returns how many of the requests the consistent index covers.
+func (c crafted) makeAged(t *testing.T, fill func(*store) (logged requests, indexed int), more ...any) string {
+	t.Helper()
 	syscall.ForkLock.RLock() // see crafted.make
 	defer syscall.ForkLock.RUnlock()
-	c, dir := three(id), t.TempDir()
+	dir := t.TempDir()
 	kit.Must(t, os.MkdirAll(datadir.SnapDir(dir), 0o700))
 	c.makeDB(t, datadir.DBPath(dir))
 	s, err := openStore(zap.NewNop(), datadir.DBPath(dir), 0)
@@ -48,11 +57,12 @@ func aged(t *testing.T, id uint64, fill func(*store) requests, more ...any) stri
 		&walpb.Snapshot{Index: new(last), Term: new(uint64(2)), ConfState: &raftpb.ConfState{Voters: c.voters}},
 		state(2, last),
 	}
-	for _, r := range fill(s) {
+	logged, indexed := fill(s)
+	for _, r := range logged {
 		last++
 		c.log = append(c.log, request(2, last, r))
 	}
-	s.setApplied(last, 2, true)
+	s.setApplied(purged+uint64(indexed), 2, true)
 	kit.Must(t, errors.Join(s.awaitCompaction(t.Context()), s.close()))
 	c.log = append(append(c.log, state(2, purged)), more...)
 	c.makeLog(t, datadir.WALDir(dir))
@@ -100,6 +110,25 @@ func TestNoIntactDatabaseIsRefused(t *testing.T) {
 // randomHistory applies random requests, and returns the last ones.
 func randomHistory(t *testing.T, s *store, seed uint64) (all requests) {
 	t.Helper()
+	c := newRandomClient(t, s, seed)
+	for range 1 + c.IntN(120) {
+		r := c.request()
+		s.apply(r)
+		all = append(all, r)
+	}
+	return all[c.IntN(len(all)):]
+}
+
+// randomClient draws any request for a store, as any user.
+type randomClient struct {
+	workload
+	store  *store
+	alarms bool // it also raises and ends alarms
+}
+
+// newRandomClient enables authentication for a third of the seeds.
+func newRandomClient(t *testing.T, s *store, seed uint64) randomClient {
+	t.Helper()
 	w := workload{Rand: rand.New(rand.NewPCG(seed, 0)), revisionOf: func(key []byte) int64 {
 		found, err := s.kv.Range(t.Context(), key, nil, mvcc.RangeOptions{})
 		if err != nil || len(found.KVs) == 0 {
@@ -110,29 +139,29 @@ func randomHistory(t *testing.T, s *store, seed uint64) (all requests) {
 	if w.IntN(3) == 0 {
 		having(users(), nil)(s)
 	}
-	for range 1 + w.IntN(120) {
-		r := w.mixed()
-		switch n := w.IntN(100); {
-		case n < 4:
-			r = &pb.InternalRaftRequest{Compaction: &pb.CompactionRequest{Revision: s.kv.Rev() + 1 - w.Int64N(5)}}
-		case n < 12 && seed%4 == 0:
-			action, kind := pb.AlarmRequest_AlarmAction(1+w.IntN(2)), pb.AlarmType(1+w.IntN(2))
-			r = &pb.InternalRaftRequest{Alarm: &pb.AlarmRequest{MemberID: 1, Action: action, Alarm: kind}}
-		case n == 12:
-			r = &pb.InternalRaftRequest{AuthDisable: &pb.AuthDisableRequest{}}
-		case n == 13:
-			r = &pb.InternalRaftRequest{AuthEnable: &pb.AuthEnableRequest{}}
-		case n == 14:
-			r = &pb.InternalRaftRequest{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: "app", Role: "root"}}
-		}
-		r.Header = &pb.RequestHeader{Username: []string{"root", "root", "app", ""}[w.IntN(4)], AuthRevision: s.auth.Revision()}
-		if w.IntN(10) == 0 && !logentry.ChangesAuth(r) {
-			r.Header.AuthRevision--
-		}
-		s.apply(r)
-		all = append(all, r)
+	return randomClient{workload: w, store: s, alarms: seed%4 == 0}
+}
+
+func (c randomClient) request() *pb.InternalRaftRequest {
+	r := c.mixed()
+	switch n := c.IntN(100); {
+	case n < 4:
+		r = &pb.InternalRaftRequest{Compaction: &pb.CompactionRequest{Revision: c.store.kv.Rev() + 1 - c.Int64N(5)}}
+	case n < 12 && c.alarms:
+		action, kind := pb.AlarmRequest_AlarmAction(1+c.IntN(2)), pb.AlarmType(1+c.IntN(2))
+		r = &pb.InternalRaftRequest{Alarm: &pb.AlarmRequest{MemberID: 1, Action: action, Alarm: kind}}
+	case n == 12:
+		r = &pb.InternalRaftRequest{AuthDisable: &pb.AuthDisableRequest{}}
+	case n == 13:
+		r = &pb.InternalRaftRequest{AuthEnable: &pb.AuthEnableRequest{}}
+	case n == 14:
+		r = &pb.InternalRaftRequest{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: "app", Role: "root"}}
 	}
-	return all[w.IntN(len(all)):]
+	r.Header = &pb.RequestHeader{Username: []string{"root", "root", "app", ""}[c.IntN(4)], AuthRevision: c.store.auth.Revision()}
+	if c.IntN(10) == 0 && !logentry.ChangesAuth(r) {
+		r.Header.AuthRevision--
+	}
+	return r
 }
 
 // TestLostChanges leaves out each kind of change in the db, and checks that the dry run, the salvage and the check of

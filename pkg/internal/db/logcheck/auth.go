@@ -65,7 +65,7 @@ func (c *comparison) checkAuth(applied uint64) error {
 	later := map[property]bool{} // a later entry sets the property
 	enabled := c.refusals.auth.Enabled
 	for _, e := range slices.Backward(c.authChanges) {
-		if e.index > applied && !c.ahead {
+		if e.index > c.lastReached(applied) {
 			continue
 		}
 		enabled = enabled || e.request.AuthDisable != nil

@@ -28,6 +28,7 @@ type subject struct {
 type demand struct {
 	at    position
 	index uint64
+	later bool // it follows the consistent index, so the leases may have had another state
 	given []*subject
 }
 
@@ -50,6 +51,7 @@ type comparison struct {
 	shapes      map[shape]bool   // of these puts
 	requested   map[int64]bool   // revisions at which any entry asks for a compaction
 	authChanges []entry
+	ahead       *lookahead // nil: the database contains no effect of an entry after its consistent index
 }
 
 func newComparison(final *state) *comparison {
@@ -59,8 +61,7 @@ func newComparison(final *state) *comparison {
 	}
 }
 
-// add adds the next entry of the log. etcd 3.4 stores its consistent index together with changes of keys, so its
-// database may contain all other effects of later entries.
+// add adds the next entry of the log.
 func (c *comparison) add(e entry) {
 	c.now++
 	r := e.request
@@ -71,21 +72,22 @@ func (c *comparison) add(e entry) {
 	if logentry.ChangesAuth(r) {
 		c.authChanges = append(c.authChanges, e)
 	}
+	accepted := e.certain && c.refusals.accepts(r, ops, len(c.authChanges))
 	var d *demand
-	if e.certain && !e.later && c.refusals.accepts(r, ops, len(c.authChanges)) {
+	if accepted && !e.later {
 		d = &demand{at: c.now, index: e.index}
 	}
 	switch {
-	case e.later && !c.ahead && (r.LeaseGrant != nil || r.LeaseRevoke != nil):
-	case r.LeaseGrant != nil:
-		c.grant(r.LeaseGrant, d)
-	case r.LeaseRevoke != nil:
-		c.revoke(r.LeaseRevoke.ID, d)
+	case !e.later && (r.LeaseGrant != nil || r.LeaseRevoke != nil):
+		c.changeLease(r, c.now, d)
 	case r.Compaction != nil && r.Compaction.Revision <= c.compacted:
 		c.compaction = c.now
 		c.requested[r.Compaction.Revision] = true
 	case r.AuthDisable != nil, r.Alarm.GetAction() == pb.AlarmRequest_DEACTIVATE:
 		c.reopened = c.now
+	}
+	if c.ahead != nil {
+		c.lookAhead(e, accepted)
 	}
 	logentry.EachOperation(ops, nil, func(op *pb.RequestOp, conditions []*pb.Compare) {
 		if put := op.GetRequestPut(); put != nil {
@@ -99,25 +101,35 @@ func (c *comparison) add(e entry) {
 	}
 }
 
-// grant adds an entry that grants a lease. d is nil if etcd may have refused it.
-func (c *comparison) grant(r *pb.LeaseGrantRequest, d *demand) {
+// changeLease adds an entry that grants or revokes a lease. d is nil if etcd may have refused it.
+func (c *comparison) changeLease(r *pb.InternalRaftRequest, at position, d *demand) {
+	if r.LeaseGrant != nil {
+		c.grant(r.LeaseGrant, at, d)
+	} else {
+		c.revoke(r.LeaseRevoke.ID, at, d)
+	}
+}
+
+func (c *comparison) grant(r *pb.LeaseGrantRequest, at position, d *demand) {
 	if l := c.lease(r.ID); l.exists {
-		l.settled = c.now
-	} else if d != nil && r.ID != 0 && r.TTL <= logentry.MaxLeaseTTL {
+		l.settled = max(l.settled, at)
+	} else if d != nil && isValid(r) {
 		l.demand = d
 	}
 }
 
-// revoke adds an entry that revokes a lease. d is nil if etcd may have refused it.
-func (c *comparison) revoke(id int64, d *demand) {
+// isValid reports whether etcd can grant a lease with this ID and time.
+func isValid(r *pb.LeaseGrantRequest) bool { return r.ID != 0 && r.TTL <= logentry.MaxLeaseTTL }
+
+func (c *comparison) revoke(id int64, at position, d *demand) {
 	l := c.lease(id)
-	l.revoked = c.now
-	c.revocation = c.now
+	l.revoked = max(l.revoked, at)
+	c.revocation = max(c.revocation, at)
 	if d != nil {
 		l.emptied = d
 	}
 	if !l.exists {
-		l.settled = c.now
+		l.settled = max(l.settled, at)
 	} else if d != nil {
 		l.demand = d
 	}
@@ -224,6 +236,9 @@ func (c *comparison) canPut(put *pb.PutRequest, d *demand) bool {
 	if put.Lease != 0 {
 		l := c.lease(put.Lease)
 		can = l.exists
+		if d.later {
+			can = c.isGranted(l)
+		}
 		d.given = append(d.given, &l.subject)
 	}
 	if put.IgnoreValue || put.IgnoreLease {

@@ -11,7 +11,8 @@
 //
 // An entry that etcd may have refused is never certain (refusals.go). The first rule also applies to users and roles
 // (auth.go). The records of each key must fit each other, too (history.go). A free page can show that a put
-// has succeeded (vanished.go). The marks of a compaction need a request (marks.go).
+// has succeeded (vanished.go). The marks of a compaction need a request (marks.go). The database of etcd 3.4 can be
+// ahead of its consistent index (ahead.go).
 package logcheck
 
 import (
@@ -81,6 +82,9 @@ func (db Database) Compare(ctx context.Context, walDir string, log *datadir.Info
 		return 0, broken
 	}
 	c := newComparison(final)
+	if MayBeAhead(db.Facts.Term, db.Facts.ClusterVersion) {
+		c.ahead = &lookahead{after: db.AuthIndex}
+	}
 	if db.Facts.Auth.Enabled {
 		if err := read(ctx, walDir, log, db.Facts.ConsistentIndex, c.refusals.addPeriod); err != nil {
 			return 0, err
@@ -89,9 +93,11 @@ func (db Database) Compare(ctx context.Context, walDir string, log *datadir.Info
 	if err := read(ctx, walDir, log, db.Facts.ConsistentIndex, c.add); err != nil {
 		return 0, err
 	}
+	c.addReachedLeases()
 	proven, missing := c.checkChanges()
 	from, different := c.checkValues(proven, SinceEmpty(log))
-	if err := cmp.Or(missing, different, c.checkRepeated(proven), c.checkAuth(db.AuthIndex), c.checkMarks(db, from)); err != nil {
+	err = cmp.Or(missing, different, c.checkExpiring(), c.checkRepeated(proven), c.checkAuth(db.AuthIndex), c.checkMarks(db, from))
+	if err != nil {
 		return 0, fmt.Errorf("%.0w%s contradicts the WAL: %w", snapshot.ErrCorrupt, db.Name, err)
 	}
 	if broken != nil {

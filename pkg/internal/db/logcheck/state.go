@@ -3,7 +3,6 @@ package logcheck
 import (
 	"cmp"
 	"hash/maphash"
-	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -18,7 +17,6 @@ type state struct {
 	finished   int64 // revision of the last compaction that has ended
 	lastRecord int64 // revision
 	refusals   refusals
-	ahead      bool // it may contain effects of entries after its consistent index
 	seed       maphash.Seed
 
 	previous schema.Revision // of the last record that was added
@@ -51,6 +49,8 @@ type record struct {
 type lease struct {
 	subject
 	exists  bool
+	used    bool     // an existing key has it
+	granted position // last entry so far that has granted it, unless etcd has refused it; 0: none, or a revocation followed
 	revoked position // last entry that may have revoked it
 	emptied *demand  // last entry after which no key had this lease
 }
@@ -59,17 +59,19 @@ func readState(db Database) (*state, error) {
 	s := &state{
 		keys: map[string]*key{}, leases: map[int64]*lease{},
 		compacted: db.Compacted, finished: db.Finished, refusals: newRefusals(db.Facts), seed: maphash.MakeSeed(),
-		ahead: MayBeAhead(db.Facts.Term, db.Facts.ClusterVersion),
 	}
 	if err := db.Entries(s.addEntry); err != nil {
 		return nil, err
 	}
-	return s, db.Records(s.addRecord)
-}
-
-// MayBeAhead reports whether a database can contain the effects of entries after its consistent index, as those of etcd 3.4 can.
-func MayBeAhead(term uint64, clusterVersion string) bool {
-	return term == 0 || strings.HasPrefix(clusterVersion, "3.4.")
+	if err := db.Records(s.addRecord); err != nil {
+		return nil, err
+	}
+	for _, k := range s.keys {
+		if id := k.last().lease; id != 0 {
+			s.lease(id).used = true
+		}
+	}
+	return s, nil
 }
 
 // addEntry adds an entry of any bucket except the key bucket.
