@@ -60,6 +60,7 @@ func packageParts() []part {
 		{name: "damage-stale", packages: []string{"./pkg/salvage"}, names: []string{"TestStaleTops"}},
 		{name: "damage-cuts", packages: []string{"./pkg/salvage"}, names: []string{"TestPowerCut"}},
 		{name: "damage-disks", packages: []string{"./pkg/salvage"}, names: []string{"TestDiskFailure"}},
+		{name: "damage-buckets", packages: []string{"./pkg/salvage"}, names: []string{"TestTornBuckets"}},
 		{name: "damage", packages: []string{"./pkg/salvage"}},
 		{name: "archive", packages: []string{"./pkg/archive"}},
 		{name: "archiver", packages: []string{"./pkg/archiver"}},
