@@ -109,7 +109,10 @@ func (s finder) holeError(ctx context.Context) error {
 }
 
 // firstSecond returns the first whole second that selects the snapshot of f.
-func (f *Folder) firstSecond() time.Time { return f.Taken.Add(time.Second - 1).Truncate(time.Second) }
+func (f *Folder) firstSecond() time.Time { return roundUp(f.Taken) }
+
+// roundUp returns the first whole second that is not before t. A URL has no fractions of a second.
+func roundUp(t time.Time) time.Time { return t.Add(time.Second - 1).Truncate(time.Second) }
 
 // hintNearest adds to err the state before a moment, and the first one after it.
 func (s finder) hintNearest(ctx context.Context, err error, before State) error {

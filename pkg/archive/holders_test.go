@@ -113,6 +113,41 @@ func TestHolders(t *testing.T) {
 	}
 }
 
+// TestHintForRemovedHolder follows the hint for a key that cannot read the newest snapshot. That snapshot can have the
+// revision of the last state that the key can read.
+func TestHintForRemovedHolder(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ readable, next int64 }{
+		"later snapshot":             {30, 40},
+		"snapshot after the changes": {30, 30},
+		"snapshot of an idle etcd":   {20, 20},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			text, public := newIdentity(t)
+			without := newKey(t)
+			with, err := without.With(public)
+			kit.Must(t, err)
+			h := newHistory(t, t.TempDir(), with, noon().Add(time.Second/2), "v")
+			if folder, at := h.base(20); c.readable > 20 {
+				h.changes(folder, at, c.readable)
+			}
+			h.began = h.began.Add(time.Minute)
+			h.archive.Key = without
+			h.base(c.next)
+			a := &archive.Archive{Bucket: h.archive.Bucket, Key: parse(t, text)}
+			a.Admit(t.Context())
+			_, _, err = rebuild(t, a, archive.Moment{})
+			_, hinted := archive.SplitMoment(hint.Of(err))
+			moment, err := archive.ParseMoment(hinted, time.Now())
+			kit.Must(t, err)
+			if state, _, err := rebuild(t, a, moment); err != nil || state.Revision != c.readable {
+				t.Errorf("@%s: %v, %v", hinted, state, err)
+			}
+		})
+	}
+}
+
 // TestNewestForNewHolder reads the newest state with a key that can decrypt only the last of two snapshots. To detect
 // that nearly all keys of the cluster were deleted, the program compares the number of keys in both snapshots. It must
 // not fail if the first one does not contain this number, and cannot be decrypted.
