@@ -24,6 +24,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
+	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
@@ -34,6 +35,7 @@ const clusterID = 0xc1
 
 func TestMain(m *testing.M) {
 	wal.SegmentSizeBytes = 16 << 10 // the logs in these tests are small; this must be set before tests run in parallel
+	passwordCost = bcrypt.MinCost   // as in the recorded servers; the default takes most of the time of a replay
 	os.Exit(m.Run())
 }
 

@@ -23,6 +23,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
+	"golang.org/x/crypto/bcrypt"
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/datalock"
@@ -41,6 +42,10 @@ type store struct {
 	alarms  *v3alarm.AlarmStore
 	applier apply.UberApplier
 }
+
+// passwordCost is the cost of the hashes that a replay computes, because the log of etcd 3.4 has passwords as plain text.
+// Only tests change it.
+var passwordCost = bcrypt.DefaultCost
 
 // openStore opens the database at path. room is how many bytes may be added to it.
 func openStore(lg *zap.Logger, path string, room int64) (*store, error) {
@@ -62,11 +67,11 @@ func openStore(lg *zap.Logger, path string, room int64) (*store, error) {
 	// Create the lessor before the keys, which look up their leases in it.
 	s.lessor = lease.NewLessor(lg, s.be, s.cluster, lease.LessorConfig{})
 	s.kv = mvcc.NewStore(lg, s.be, s.lessor, mvcc.StoreConfig{CompactionBatchLimit: batchEntries, CompactionSleepInterval: 1})
-	tokens, err := auth.NewTokenProvider(lg, "", nil, 0) // no user logs in, and the passwords in the log are hashed
+	tokens, err := auth.NewTokenProvider(lg, "", nil, 0) // no user logs in
 	if err != nil {
 		return nil, err
 	}
-	s.auth = auth.NewAuthStore(lg, schema.NewAuthBackend(lg, s.be), tokens, 0)
+	s.auth = auth.NewAuthStore(lg, schema.NewAuthBackend(lg, s.be), tokens, passwordCost)
 	if s.alarms, err = v3alarm.NewAlarmStore(lg, schema.NewAlarmBackend(lg, s.be)); err != nil {
 		return nil, fmt.Errorf("read alarms: %w", err)
 	}
