@@ -14,18 +14,31 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 
-var errOtherName = errors.New("it is not the user or role with that name")
+var (
+	errOtherName = errors.New("it is not the user or role with that name")
+	errUnsorted  = errors.New("its roles or permissions are not sorted")
+)
 
 // ParseUser reads an entry of the users. After a lost write, their page can have the entries of another bucket.
+// etcd sorts the roles of a user, so another order shows a torn page.
 func ParseUser(k, v []byte) (*authpb.User, error) {
 	u := &authpb.User{}
-	return u, parseAccount(u, k, v)
+	err := parseAccount(u, k, v)
+	if err == nil && !slices.IsSorted(u.Roles) {
+		err = errUnsorted
+	}
+	return u, err
 }
 
-// ParseRole is like ParseUser, for a role.
+// ParseRole is like ParseUser, for a role. etcd sorts its permissions by their first key.
 func ParseRole(k, v []byte) (*authpb.Role, error) {
 	r := &authpb.Role{}
-	return r, parseAccount(r, k, v)
+	err := parseAccount(r, k, v)
+	byKey := func(a, b *authpb.Permission) int { return bytes.Compare(a.Key, b.Key) }
+	if err == nil && !slices.IsSortedFunc(r.KeyPermission, byKey) {
+		err = errUnsorted
+	}
+	return r, err
 }
 
 // named is a user or a role, as etcd stores it.
