@@ -70,7 +70,7 @@ func TestReleasedReadsThinned(t *testing.T) {
 	for _, f := range lines[0].Bases {
 		moments = append(moments, f.Revision)
 	}
-	for _, commit := range []string{"3a8b26a", "d347150e", "3f6362ad", "3958cf95"} {
+	for _, commit := range []string{"3a8b26a", "d347150e", "3f6362ad", "3958cf95", "ccf756a0"} {
 		old := filepath.Join(t.TempDir(), snapshotx)
 		kit.Must(t, os.WriteFile(old, buildReleased(t, commit, snapshotx), 0o755))
 		for _, revision := range moments {

@@ -76,6 +76,7 @@ var _ func(*archive.Archive, context.Context, bool, archive.Progress) ([]string,
 var _ func(*archive.Archive, context.Context, bool) []bucket.Risk = (*archive.Archive).Risks
 var _ func(*archive.Archive, context.Context, *archive.Head, string) (archive.Since, error) = (*archive.Archive).Since
 var _ func(*archive.Archive) []string = (*archive.Archive).SoftDeleted
+var _ func(*archive.Archive, context.Context, []string) (int, error) = (*archive.Archive).StillPruned
 var _ func(*archive.Archive, context.Context) ([]*archive.Line, []error, error) = (*archive.Archive).Survey
 var _ func(*archive.Archive, context.Context, bool, archive.Progress) ([]string, error) = (*archive.Archive).UndoPrune
 var _ func(*archive.Archive) = (*archive.Archive).UseVersions

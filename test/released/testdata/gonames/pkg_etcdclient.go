@@ -41,8 +41,11 @@ var _ func(*etcdclient.Client, context.Context, string, string, string) (etcdcli
 var _ func(*etcdclient.Client, context.Context, string, string) (etcdclient.Claim, error) = (*etcdclient.Client).Claimed
 var _ func(*etcdclient.Client, context.Context) ([]string, error) = (*etcdclient.Client).ClientURLs
 var _ func(*etcdclient.Client) error = (*etcdclient.Client).Close
+var _ func(*etcdclient.Client, context.Context, string, int64) error = (*etcdclient.Client).Compact
 var _ func(*etcdclient.Client, context.Context, string, int64) (bool, error) = (*etcdclient.Client).Compacted
+var _ func(*etcdclient.Client, context.Context, string) error = (*etcdclient.Client).Defragment
 var _ func(*etcdclient.Client, context.Context, string, string, string) error = (*etcdclient.Client).DisableAuth
+var _ func(*etcdclient.Client, context.Context, string) error = (*etcdclient.Client).DisarmNoSpace
 var _ func(*etcdclient.Client, context.Context, string, error) error = (*etcdclient.Client).Explain
 var _ func(*etcdclient.Client, context.Context, string) error = (*etcdclient.Client).ForgetGone
 var _ func(*etcdclient.Client, context.Context, string, string) (bool, error) = (*etcdclient.Client).Has

@@ -47,6 +47,7 @@ func _(Source evidence.Source) {
 		MemberName:      is[string](&Source.MemberName),
 		ClusterID:       is[uint64](&Source.ClusterID),
 		Members:         is[[]schema.Member](&Source.Members),
+		Removed:         is[[]uint64](&Source.Removed),
 		Torn:            is[string](&Source.Torn),
 		V2Keys:          is[string](&Source.V2Keys),
 		Alarms:          is[[]snapshot.Alarm](&Source.Alarms),

@@ -66,6 +66,7 @@ func _(Data node.Data) {
 	_ = node.Data{
 		Err:       is[error](&Data.Err),
 		Assumed:   is[bool](&Data.Assumed),
+		Guessed:   is[bool](&Data.Guessed),
 		Found:     is[[]node.Found](&Data.Found),
 		Dir:       is[node.Directory](&Data.Dir),
 		WAL:       is[*node.Directory](&Data.WAL),
@@ -75,6 +76,7 @@ func _(Data node.Data) {
 		Source:    is[evidence.Source](&Data.Source),
 		SourceErr: is[error](&Data.SourceErr),
 		CheckErr:  is[error](&Data.CheckErr),
+		EmptyTerm: is[uint64](&Data.EmptyTerm),
 		Remains:   is[*node.Remains](&Data.Remains),
 	}
 }
@@ -118,6 +120,7 @@ func _(Etcd node.Etcd) {
 		ListenClientURLs: is[[]string](&Etcd.ListenClientURLs),
 		InitialCluster:   is[string](&Etcd.InitialCluster),
 		Quota:            is[int64](&Etcd.Quota),
+		ForceNewCluster:  is[bool](&Etcd.ForceNewCluster),
 		FlagsErr:         is[error](&Etcd.FlagsErr),
 		Storage:          is[staticpod.Storage](&Etcd.Storage),
 		StorageErr:       is[error](&Etcd.StorageErr),
@@ -144,6 +147,7 @@ func _(Facts node.Facts) {
 		Runtime:      is[node.Runtime](&Facts.Runtime),
 		Certificates: is[[]node.Certificate](&Facts.Certificates),
 		PKIDigest:    is[string](&Facts.PKIDigest),
+		PKIContent:   is[string](&Facts.PKIContent),
 		Runs:         is[node.Runs](&Facts.Runs),
 		Archiver:     is[node.Archiver](&Facts.Archiver),
 		Backups:      is[node.Backups](&Facts.Backups),
@@ -167,10 +171,13 @@ var _ func(*node.Facts) bool = (*node.Facts).Static
 
 func _(Found node.Found) {
 	_ = node.Found{
-		Path:    is[string](&Found.Path),
-		WAL:     is[string](&Found.WAL),
-		Written: is[time.Time](&Found.Written),
-		Source:  is[evidence.Source](&Found.Source),
+		Path:      is[string](&Found.Path),
+		WAL:       is[string](&Found.WAL),
+		Written:   is[time.Time](&Found.Written),
+		Began:     is[time.Time](&Found.Began),
+		Source:    is[evidence.Source](&Found.Source),
+		Replaced:  is[bool](&Found.Replaced),
+		Unstarted: is[bool](&Found.Unstarted),
 	}
 }
 func _(Kubelet node.Kubelet) {

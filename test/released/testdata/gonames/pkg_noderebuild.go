@@ -10,6 +10,7 @@ import (
 	restore "github.com/etcd-restore/etcd-restore/pkg/restore"
 	snapshot "github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	workflow "github.com/etcd-restore/etcd-restore/pkg/workflow"
+	fs "io/fs"
 	time "time"
 )
 
@@ -91,6 +92,7 @@ func _(Plan noderebuild.Plan) {
 		Config:     is[string](&Plan.Config),
 		Join:       is[[]string](&Plan.Join),
 		IgnoreErrs: is[[]string](&Plan.IgnoreErrs),
+		Protected:  is[map[string]fs.FileMode](&Plan.Protected),
 		Tainted:    is[map[string]bool](&Plan.Tainted),
 	}
 }

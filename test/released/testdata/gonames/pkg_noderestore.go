@@ -138,6 +138,7 @@ func _(Options noderestore.Options) {
 func _(Outline noderestore.Outline) {
 	_ = noderestore.Outline{
 		Taken:    is[time.Time](&Outline.Taken),
+		Modified: is[time.Time](&Outline.Modified),
 		Members:  is[[]schema.Member](&Outline.Members),
 		Machines: Outline.Machines,
 		Excerpt:  is[*preflight.Excerpt](&Outline.Excerpt),

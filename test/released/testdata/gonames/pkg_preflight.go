@@ -36,10 +36,11 @@ func _(Check preflight.Check) {
 }
 func _(Excerpt preflight.Excerpt) {
 	_ = preflight.Excerpt{
-		File:      is[string](&Excerpt.File),
-		Namespace: is[[]byte](&Excerpt.Namespace),
-		Samples:   is[*encryptioncheck.Samples](&Excerpt.Samples),
-		OwnUsers:  is[bool](&Excerpt.OwnUsers),
+		File:        is[string](&Excerpt.File),
+		Namespace:   is[[]byte](&Excerpt.Namespace),
+		Samples:     is[*encryptioncheck.Samples](&Excerpt.Samples),
+		OwnUsers:    is[bool](&Excerpt.OwnUsers),
+		Authorities: is[[]string](&Excerpt.Authorities),
 	}
 }
 func _(Finding preflight.Finding) {

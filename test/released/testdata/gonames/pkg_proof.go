@@ -66,21 +66,22 @@ func _(Etcd proof.Etcd) {
 }
 func _(Facts proof.Facts) {
 	_ = proof.Facts{
-		Node:    is[string](&Facts.Node),
-		Time:    is[time.Time](&Facts.Time),
-		Error:   is[string](&Facts.Error),
-		Role:    Facts.Role,
-		Etcd:    is[proof.Etcd](&Facts.Etcd),
-		Hashes:  is[[]proof.Hash](&Facts.Hashes),
-		API:     is[proof.API](&Facts.API),
-		DataDir: is[string](&Facts.DataDir),
-		Patched: is[bool](&Facts.Patched),
-		Other:   is[string](&Facts.Other),
-		Disk:    is[string](&Facts.Disk),
-		Files:   is[proof.Files](&Facts.Files),
-		Run:     is[*proof.Run](&Facts.Run),
-		Rejoin:  is[*proof.Rejoin](&Facts.Rejoin),
-		Open:    is[[]string](&Facts.Open),
+		Node:            is[string](&Facts.Node),
+		Time:            is[time.Time](&Facts.Time),
+		Error:           is[string](&Facts.Error),
+		Role:            Facts.Role,
+		Etcd:            is[proof.Etcd](&Facts.Etcd),
+		Hashes:          is[[]proof.Hash](&Facts.Hashes),
+		API:             is[proof.API](&Facts.API),
+		DataDir:         is[string](&Facts.DataDir),
+		Patched:         is[bool](&Facts.Patched),
+		Other:           is[string](&Facts.Other),
+		Disk:            is[string](&Facts.Disk),
+		Files:           is[proof.Files](&Facts.Files),
+		Run:             is[*proof.Run](&Facts.Run),
+		Rejoin:          is[*proof.Rejoin](&Facts.Rejoin),
+		Open:            is[[]string](&Facts.Open),
+		ForceNewCluster: is[bool](&Facts.ForceNewCluster),
 	}
 }
 func _(Files proof.Files) {

@@ -121,6 +121,7 @@ func _(Report salvage.Report) {
 		Base:           is[salvage.Base](&Report.Base),
 		ComparedFrom:   is[int64](&Report.ComparedFrom),
 		EqualDBs:       is[int](&Report.EqualDBs),
+		Unchecked:      is[int](&Report.Unchecked),
 		Keys:           is[int](&Report.Keys),
 		Revision:       is[int64](&Report.Revision),
 		Compacted:      is[int64](&Report.Compacted),

@@ -105,10 +105,13 @@ func _(Loss schema.Loss) {
 		Doubts:      is[[]string](&Loss.Doubts),
 		StaleBefore: is[int64](&Loss.StaleBefore),
 		AuthLost:    is[bool](&Loss.AuthLost),
+		Exact:       is[bool](&Loss.Exact),
+		Certain:     is[[]string](&Loss.Certain),
 	}
 }
 
 var _ func(*schema.Loss) []string = (*schema.Loss).Details
+var _ func(*schema.Loss, int) ([]string, []string) = (*schema.Loss).Sentences
 var _ func(*schema.Loss) *schema.Loss = (*schema.Loss).Short
 var _ func(*schema.Loss) string = (*schema.Loss).Warning
 

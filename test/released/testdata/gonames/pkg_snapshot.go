@@ -56,6 +56,7 @@ func _(Facts snapshot.Facts) {
 		StorageVersion:  is[string](&Facts.StorageVersion),
 		ClusterVersion:  is[string](&Facts.ClusterVersion),
 		Downgrading:     is[bool](&Facts.Downgrading),
+		Removed:         is[[]uint64](&Facts.Removed),
 		Loss:            is[*schema.Loss](&Facts.Loss),
 	}
 }
@@ -149,6 +150,7 @@ func _(Status snapshot.Status) {
 	_ = is[string](&Status.StorageVersion)
 	_ = is[string](&Status.ClusterVersion)
 	_ = is[bool](&Status.Downgrading)
+	_ = is[[]uint64](&Status.Removed)
 	_ = is[*schema.Loss](&Status.Loss)
 }
 func _(StatusOptions snapshot.StatusOptions) {

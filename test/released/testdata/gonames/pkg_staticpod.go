@@ -83,6 +83,7 @@ func _(Flags staticpod.Flags) {
 }
 
 var _ func(staticpod.Flags, string) (staticpod.Flag, error) = staticpod.Flags.Get
+var _ func(staticpod.Flags, string) bool = staticpod.Flags.IsTrue
 var _ func(staticpod.Flags) []string = staticpod.Flags.Names
 
 func _(Folder staticpod.Folder) {

@@ -9,6 +9,7 @@ import (
 	node "github.com/etcd-restore/etcd-restore/pkg/node"
 	proof "github.com/etcd-restore/etcd-restore/pkg/proof"
 	revision "github.com/etcd-restore/etcd-restore/pkg/revision"
+	schema "github.com/etcd-restore/etcd-restore/pkg/schema"
 	topology "github.com/etcd-restore/etcd-restore/pkg/topology"
 	kubernetes "k8s.io/client-go/kubernetes"
 	time "time"
@@ -135,12 +136,14 @@ func _(Certificate topology.Certificate) {
 		RenewReason:      Certificate.RenewReason,
 		ValidFrom:        is[*time.Time](&Certificate.ValidFrom),
 		AuthorityExpired: is[bool](&Certificate.AuthorityExpired),
+		LacksHost:        is[string](&Certificate.LacksHost),
 	}
 }
 func _(Choice topology.Choice) {
 	_ = topology.Choice{
-		Exclude: is[[]string](&Choice.Exclude),
-		Members: is[string](&Choice.Members),
+		Exclude:   is[[]string](&Choice.Exclude),
+		Members:   is[string](&Choice.Members),
+		Destroyed: is[[]string](&Choice.Destroyed),
 	}
 }
 func _(Cluster topology.Cluster) {
@@ -194,11 +197,17 @@ func _(ControlPlane topology.ControlPlane) {
 }
 
 var _ func(*topology.ControlPlane) topology.Do = (*topology.ControlPlane).BeforePlan
+var _ func(*topology.ControlPlane) string = (*topology.ControlPlane).BestSnapshot
+var _ func(*topology.ControlPlane) bool = (*topology.ControlPlane).Booting
 var _ func(*topology.ControlPlane) error = (*topology.ControlPlane).Check
+var _ func(*topology.ControlPlane) error = (*topology.ControlPlane).CheckNotForced
+var _ = (*topology.ControlPlane).EffectOf
 var _ func(*topology.ControlPlane) []string = (*topology.ControlPlane).External
 var _ func(*topology.ControlPlane) int64 = (*topology.ControlPlane).Highest
 var _ func(*topology.ControlPlane) string = (*topology.ControlPlane).InitialCluster
+var _ func(*topology.ControlPlane) []string = (*topology.ControlPlane).MayContinue
 var _ func(*topology.ControlPlane, string) *topology.Node = (*topology.ControlPlane).Node
+var _ func(*topology.ControlPlane) string = (*topology.ControlPlane).Runbook
 var _ func(*topology.ControlPlane) *topology.Salvage = (*topology.ControlPlane).Salvage
 var _ func(*topology.ControlPlane) ([]string, []string) = (*topology.ControlPlane).ToLeaveOut
 var _ func(*topology.ControlPlane) ([]*topology.Node, int64) = (*topology.ControlPlane).Uncompared
@@ -209,6 +218,7 @@ func _(Data topology.Data) {
 		Path:            is[string](&Data.Path),
 		WALPath:         is[string](&Data.WALPath),
 		Assumed:         is[bool](&Data.Assumed),
+		Guessed:         is[bool](&Data.Guessed),
 		Others:          is[[]topology.Found](&Data.Others),
 		MountPoint:      is[bool](&Data.MountPoint),
 		Size:            is[int64](&Data.Size),
@@ -234,13 +244,17 @@ func _(Data topology.Data) {
 		MemberID:        is[string](&Data.MemberID),
 		ClusterID:       is[string](&Data.ClusterID),
 		Members:         is[[]topology.Member](&Data.Members),
+		Removed:         is[[]string](&Data.Removed),
 		Log:             is[*topology.Log](&Data.Log),
 		Remains:         is[*topology.Remains](&Data.Remains),
 		Began:           is[*time.Time](&Data.Began),
+		ShortLog:        is[bool](&Data.ShortLog),
+		EmptyTerm:       is[uint64](&Data.EmptyTerm),
 		Forgotten:       is[bool](&Data.Forgotten),
 		Barrier:         is[string](&Data.Barrier),
 		MovedTo:         is[string](&Data.MovedTo),
 		NoBarrier:       is[[]string](&Data.NoBarrier),
+		UpgradeData:     is[string](&Data.UpgradeData),
 		StaleFiles:      is[[]string](&Data.StaleFiles),
 	}
 }
@@ -266,6 +280,7 @@ func _(Etcd topology.Etcd) {
 		Quota:            is[int64](&Etcd.Quota),
 		FlagsError:       is[string](&Etcd.FlagsError),
 		StorageError:     is[string](&Etcd.StorageError),
+		ForceNewCluster:  is[bool](&Etcd.ForceNewCluster),
 		Client:           is[map[string]string](&Etcd.Client),
 	}
 }
@@ -293,11 +308,20 @@ func _(Finding topology.Finding) {
 }
 func _(Found topology.Found) {
 	_ = topology.Found{
-		Path:     is[string](&Found.Path),
-		Revision: is[int64](&Found.Revision),
-		Written:  is[time.Time](&Found.Written),
+		Path:      is[string](&Found.Path),
+		Revision:  is[int64](&Found.Revision),
+		Written:   is[time.Time](&Found.Written),
+		Began:     is[time.Time](&Found.Began),
+		ClusterID: is[string](&Found.ClusterID),
+		MemberID:  is[string](&Found.MemberID),
+		Replaced:  is[bool](&Found.Replaced),
+		Restored:  is[bool](&Found.Restored),
+		Unstarted: is[bool](&Found.Unstarted),
 	}
 }
+
+var _ = topology.Found.Copy
+
 func _(Health topology.Health) {
 	_ = topology.Health{
 		Endpoint:      is[string](&Health.Endpoint),
@@ -312,6 +336,7 @@ func _(Health topology.Health) {
 		Learner:       is[bool](&Health.Learner),
 		Term:          is[uint64](&Health.Term),
 		Alarms:        is[[]string](&Health.Alarms),
+		RaftIndex:     is[uint64](&Health.RaftIndex),
 		SyncSeconds:   is[float64](&Health.SyncSeconds),
 		WaitingWrites: is[int64](&Health.WaitingWrites),
 		Stalled:       is[bool](&Health.Stalled),
@@ -329,6 +354,8 @@ func _(Input topology.Input) {
 		KubernetesErr:     is[error](&Input.KubernetesErr),
 		ThroughKubernetes: is[bool](&Input.ThroughKubernetes),
 		Snapshots:         is[[]topology.Snapshot](&Input.Snapshots),
+		Backup:            is[*topology.Snapshot](&Input.Backup),
+		Committed:         is[uint64](&Input.Committed),
 		Hashes:            is[[]proof.Hash](&Input.Hashes),
 		Hints:             Input.Hints,
 	}
@@ -392,10 +419,15 @@ func _(Loss topology.Loss) {
 	_ = is[int64](&Loss.Revision)
 	_ = is[int64](&Loss.RaisedTo)
 	_ = is[[]string](&Loss.Members)
+	_ = is[[]topology.Member](&Loss.Listed)
 	_ = is[error](&Loss.Err)
+	_ = is[time.Time](&Loss.Modified)
 	_ = is[uint64](&Loss.Index)
 	_ = is[string](&Loss.Partial)
 }
+
+var _ = topology.Loss.Copy
+
 func _(Manifests topology.Manifests) {
 	_ = topology.Manifests{
 		Path:       is[string](&Manifests.Path),
@@ -425,6 +457,7 @@ func _(Node topology.Node) {
 	}
 }
 
+var _ = (*topology.Node).Copy
 var _ func(*topology.Node) bool = (*topology.Node).Voter
 
 func _(Obstacle topology.Obstacle) {
@@ -461,6 +494,7 @@ func _(Report topology.Report) {
 		Runtime:      is[topology.Runtime](&Report.Runtime),
 		Certificates: is[[]topology.Certificate](&Report.Certificates),
 		PKIDigest:    is[string](&Report.PKIDigest),
+		PKIContent:   is[string](&Report.PKIContent),
 		Backups:      is[[]string](&Report.Backups),
 		BackupData:   is[[]topology.Found](&Report.BackupData),
 		Restored:     is[*topology.Restored](&Report.Restored),
@@ -476,9 +510,13 @@ func _(Report topology.Report) {
 }
 
 var _ func(*topology.Report) bool = (*topology.Report).Bare
+var _ func(*topology.Report) []topology.Found = (*topology.Report).Directories
 var _ func(*topology.Report, []topology.Run) topology.Advice = (*topology.Report).Judge
+var _ func(*topology.Report, []schema.Member, int64) bool = (*topology.Report).MayLackMembers
 var _ func(*topology.Report, []topology.Run) []topology.Obstacle = (*topology.Report).Obstacles
+var _ func(*topology.Report) []topology.Member = (*topology.Report).OldMembers
 var _ func(*topology.Report) int64 = (*topology.Report).Revision
+var _ func(*topology.Report) bool = (*topology.Report).StartedEmpty
 
 func _(Restored topology.Restored) {
 	_ = topology.Restored{
@@ -500,6 +538,7 @@ func _(Run topology.Run) {
 		Busy:      is[bool](&Run.Busy),
 		Step:      is[string](&Run.Step),
 		Error:     is[string](&Run.Error),
+		Rejoin:    is[bool](&Run.Rejoin),
 	}
 }
 
@@ -534,12 +573,15 @@ func _(Snapshot topology.Snapshot) {
 		Revision: is[int64](&Snapshot.Revision),
 		RaisedTo: is[int64](&Snapshot.RaisedTo),
 		Members:  is[[]string](&Snapshot.Members),
+		Listed:   is[[]topology.Member](&Snapshot.Listed),
 		Err:      is[error](&Snapshot.Err),
+		Modified: is[time.Time](&Snapshot.Modified),
 		Index:    is[uint64](&Snapshot.Index),
 		Partial:  is[string](&Snapshot.Partial),
 	}
 }
 
+var _ = topology.Snapshot.Copy
 var _ = (*string)(new(topology.State))
 
 func _(Step topology.Step) {

@@ -86,6 +86,7 @@ func _(CheckOptions etcdrestore.CheckOptions) {
 	_ = is[time.Duration](&CheckOptions.SurveyTimeout)
 	_ = is[bool](&CheckOptions.Workers)
 	_ = is[time.Duration](&CheckOptions.Wait)
+	_ = is[time.Duration](&CheckOptions.Soon)
 }
 
 var _ func(*etcdrestore.CheckOptions, *pflag.FlagSet) = (*etcdrestore.CheckOptions).AddFlags
@@ -341,6 +342,7 @@ func _(NodeCheckOptions etcdrestore.NodeCheckOptions) {
 	_ = is[string](&NodeCheckOptions.StateDir)
 	_ = NodeCheckOptions.Streams
 	_ = is[time.Duration](&NodeCheckOptions.Wait)
+	_ = is[time.Duration](&NodeCheckOptions.Soon)
 }
 
 var _ func(*etcdrestore.NodeCheckOptions, *pflag.FlagSet) = (*etcdrestore.NodeCheckOptions).AddFlags
@@ -1076,6 +1078,7 @@ func _(SaveOptions etcdrestore.SaveOptions) {
 	_ = etcdrestore.SaveOptions{
 		ClusterOptions: is[etcdrestore.ClusterOptions](&SaveOptions.ClusterOptions),
 		File:           is[string](&SaveOptions.File),
+		Force:          is[bool](&SaveOptions.Force),
 		From:           is[string](&SaveOptions.From),
 		Tail:           is[string](&SaveOptions.Tail),
 		Base:           is[string](&SaveOptions.Base),
@@ -1191,6 +1194,7 @@ func _(UndoOptions etcdrestore.UndoOptions) {
 		ObjectsOptions: is[etcdrestore.ObjectsOptions](&UndoOptions.ObjectsOptions),
 		Chosen:         is[[]string](&UndoOptions.Chosen),
 		Selector:       is[string](&UndoOptions.Selector),
+		AllNamespaces:  is[bool](&UndoOptions.AllNamespaces),
 		Change:         is[int64](&UndoOptions.Change),
 		Force:          is[bool](&UndoOptions.Force),
 		Status:         is[bool](&UndoOptions.Status),
@@ -1219,6 +1223,7 @@ func _(Unreached etcdrestore.Unreached) {
 func _(WaitOptions etcdrestore.WaitOptions) {
 	_ = etcdrestore.WaitOptions{
 		Wait: is[time.Duration](&WaitOptions.Wait),
+		Soon: is[time.Duration](&WaitOptions.Soon),
 	}
 }
 
