@@ -29,6 +29,10 @@ func TestKilledAtEveryBoundary(t *testing.T) {
 		"all members, existing parent": {members: 3, parent: true, existing: true},
 		"separate log":                 {members: 1, wal: true},
 		"separate log, both exist":     {members: 1, wal: true, existing: true},
+		"inner log":                    {members: 1, inner: "logs/etcd"},
+		"inner log, existing target":   {members: 1, inner: "logs/etcd", existing: true},
+		"inner log, both exist":        {members: 1, inner: "logs", wal: true, existing: true},
+		"inner log, same owner":        {members: 1, inner: "logs", like: true},
 		"compact":                      {members: 1, compact: true},
 		"compact, all members":         {members: 3, parent: true, compact: true},
 		"same owner":                   {members: 1, like: true},
@@ -45,6 +49,7 @@ func TestKilledAtEveryBoundary(t *testing.T) {
 type crashCase struct {
 	members                              int
 	existing, parent, wal, compact, like bool
+	inner                                string // path of the log in the data directory; "": the default, or outside with wal
 }
 
 func (tc crashCase) run(t *testing.T) {
@@ -102,6 +107,9 @@ func (tc crashCase) prepare(t *testing.T, snapshot string, cluster *etcdtest.Clu
 		if tc.wal {
 			target.WALDir = filepath.Join(base, "wal")
 		}
+		if tc.inner != "" {
+			target.WALDir = filepath.Join(target.DataDir, tc.inner)
+		}
 		if tc.existing && !tc.parent {
 			mkdir(t, target.DataDir)
 			if tc.wal {
@@ -122,13 +130,13 @@ func survey(t *testing.T, j job) remains {
 	t.Helper()
 	var s remains
 	for _, target := range j.Targets {
-		hasDB := !untouched(t, target.DataDir)
+		hasDB := !untouched(t, target.DataDir, entryOfLog(target))
 		if hasDB {
 			checkComplete(t, j, target)
 			checkLike(t, target)
 			s.complete++
 		}
-		if target.WALDir != "" && !untouched(t, target.WALDir) {
+		if target.WALDir != "" && !untouched(t, target.WALDir, "") {
 			s.logs++
 		} else if target.WALDir != "" && hasDB {
 			t.Errorf("%s has no log, so that an etcd would create an empty cluster with it", target.DataDir)
@@ -155,7 +163,7 @@ func restoreAgain(t *testing.T, j job, left remains) {
 			t.Errorf("repeated restore with a complete target: %v, want %v", err, restore.ErrTarget)
 		}
 		for _, target := range j.Targets { // move the directories, as the hint recommends
-			for _, dir := range []string{target.DataDir, target.WALDir} {
+			for _, dir := range []string{target.WALDir, target.DataDir} {
 				moveAside(t, dir)
 				if target.Like != "" && dir != "" { // an empty directory would keep its owner
 					if err := os.Remove(dir); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -197,15 +205,25 @@ func boot(t *testing.T, cluster *etcdtest.Cluster, j job) {
 
 var partName = regexp.MustCompile(`\.part-[0-9a-f]{16}$`)
 
-// untouched reports whether path is missing, or only contains temporary directories of a restore.
-func untouched(t *testing.T, path string) bool {
+// entryOfLog returns the entry of the data directory that contains a separate log, or "".
+func entryOfLog(target restore.Target) string {
+	rel, inside := strings.CutPrefix(target.WALDir, target.DataDir+"/")
+	if !inside {
+		return ""
+	}
+	name, _, _ := strings.Cut(rel, "/")
+	return name
+}
+
+// untouched reports whether path is missing, or only contains temporary directories of a restore and the entry except.
+func untouched(t *testing.T, path, except string) bool {
 	t.Helper()
 	entries, err := os.ReadDir(path)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		t.Fatal(err)
 	}
 	for _, e := range entries {
-		if !partName.MatchString(e.Name()) {
+		if !partName.MatchString(e.Name()) && e.Name() != except {
 			return false
 		}
 	}

@@ -1,12 +1,15 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -120,9 +123,10 @@ func (r *run) layOut(root *part) error {
 		}
 		b := build{id: m.ID, fs: r.FS}
 		data := place{path: absolute(t.DataDir)}
+		inner, present := innerWAL(t)
 		if root == nil {
 			var err error
-			data, err = examine(t.DataDir)
+			data, err = examine(t.DataDir, present)
 			if errors.Is(err, ErrTarget) && r.Parent != "" { // the directories of the other members are probably not empty either
 				return hint.New(err, "nothing is overwritten: choose another directory for all of them")
 			}
@@ -136,12 +140,12 @@ func (r *run) layOut(root *part) error {
 				return err
 			}
 		}
-		if t.WALDir != "" {
+		if inner == nil {
 			if err := r.addWAL(&b, t); err != nil {
 				return err
 			}
 		}
-		r.addData(&b, data, root)
+		r.addData(&b, data, root, inner)
 		r.members = append(r.members, b)
 		r.plan.Members[i].DataDir = data.path
 		if t.WALDir != "" {
@@ -151,6 +155,9 @@ func (r *run) layOut(root *part) error {
 	return nil
 }
 
+// otherWAL is the hint for a WAL directory that cannot be used.
+const otherWAL = "choose another WAL directory, and start etcd with the same --wal-dir"
+
 // checkPaths returns an error if directories conflict. It only compares their paths.
 func (r *run) checkPaths(t Target) error {
 	data := absolute(t.DataDir)
@@ -159,12 +166,11 @@ func (r *run) checkPaths(t Target) error {
 	case r.Parent != "" && filepath.Dir(data) != absolute(r.Parent): // a name like ../m1
 		return hint.New(fmt.Errorf("%w: the data directory %s of member %q is not in %s", ErrConfig, data, t.Member, absolute(r.Parent)),
 			"restore this member separately, and choose its data directory")
-	case t.WALDir != "" && inside(wal, data):
-		return hint.New(fmt.Errorf("%w: the WAL directory %s is inside the data directory", ErrConfig, wal),
-			"omit --wal-dir to use the default directory, or choose a directory outside")
-	case t.WALDir != "" && inside(data, wal):
-		return hint.New(fmt.Errorf("%w: the data directory %s is inside the WAL directory", ErrConfig, data),
-			"choose another WAL directory")
+	case t.WALDir == "":
+	case inside(data, wal):
+		return hint.New(fmt.Errorf("%w: the data directory %s is inside the WAL directory", ErrConfig, data), otherWAL)
+	case inside(datadir.SnapDir(data), wal), inside(wal, datadir.SnapDir(data)):
+		return hint.New(fmt.Errorf("%w: the WAL directory %s overlaps the directory of the database", ErrConfig, wal), otherWAL)
 	}
 	return nil
 }
@@ -175,41 +181,82 @@ func inside(path, dir string) bool {
 	return err == nil && filepath.IsLocal(rel)
 }
 
-// addData plans the data directory, in its own part or inside root.
-func (r *run) addData(b *build, data place, root *part) {
-	memberDir := ""
+// memberName is the name of the directory in a data directory that contains the database.
+const memberName = "member"
+
+// innerWAL returns the path from the data directory to the WAL directory, as a list of names, if the restore creates
+// the WAL directory there. Otherwise it returns nil. If the WAL directory already exists in the data directory, for example
+// as a mount point, present is the entry of the data directory that leads to it.
+func innerWAL(t Target) (names []string, present string) {
+	data := absolute(t.DataDir)
+	wal := absolute(cmp.Or(t.WALDir, datadir.WALDir(data)))
+	rel, err := filepath.Rel(data, wal)
+	if err != nil || !filepath.IsLocal(rel) {
+		return nil, ""
+	}
+
+	names = strings.Split(rel, string(filepath.Separator))
+	if _, err := os.Lstat(wal); err == nil && names[0] != memberName {
+		return nil, names[0]
+	}
+	return names, ""
+}
+
+// addData plans the data directory, in its own part or inside root. wal is the result of innerWAL.
+func (r *run) addData(b *build, data place, root *part, wal []string) {
 	switch {
 	case root != nil:
-		dir := filepath.Join(root.path, filepath.Base(data.path))
-		memberDir = filepath.Join(dir, "member")
-		b.top = dir
-		b.dirs = append(b.dirs, dir, memberDir)
-	case data.exists: // the directory may be a mount point, which cannot be replaced: add member to it
-		p := part{path: data.partPath(), fs: b.fs, to: filepath.Join(data.path, "member")}
-		p.from = p.path
-		memberDir = p.path
-		r.parts = append(r.parts, p)
+		b.top = b.addDir(root.path, filepath.Base(data.path))
+	case data.exists:
+		r.addEntries(b, data, wal)
+		return
 	default:
-		p := part{path: data.partPath(), fs: b.fs, to: data.path}
-		p.from = p.path
-		b.top = p.path
-		memberDir = filepath.Join(p.path, "member")
-		b.dirs = append(b.dirs, memberDir)
-		r.parts = append(r.parts, p)
+		b.top = r.addPart(b, data.partPath(), data.path)
 	}
-	b.snapDir = filepath.Join(memberDir, filepath.Base(datadir.SnapDir("")))
-	b.dirs = append(b.dirs, b.snapDir)
-	if b.walDir == "" {
-		b.walDir = filepath.Join(memberDir, filepath.Base(datadir.WALDir("")))
-		b.dirs = append(b.dirs, b.walDir)
+
+	b.snapDir = b.addDir(b.top, memberName, filepath.Base(datadir.SnapDir("")))
+	if wal != nil {
+		b.walDir = b.addDir(b.top, wal...)
 	}
 }
 
-// addWAL plans a log directory outside of the data directory. Its part comes first. If the restore is killed
-// after that, there is a log without a db, with which etcd does not start (see datadir.EncodeWAL). With a db
+// addEntries plans the content of an existing data directory. It may be a mount point, which cannot be replaced, so each
+// new entry is a part. The log comes first, for the reason that addWAL gives.
+func (r *run) addEntries(b *build, data place, wal []string) {
+	if wal != nil && wal[0] != memberName {
+		entry := r.addPart(b, data.partPath(), filepath.Join(data.path, wal[0]))
+		b.walDir = b.addDir(entry, wal[1:]...)
+	}
+
+	member := r.addPart(b, data.partPath(), filepath.Join(data.path, memberName))
+	b.snapDir = b.addDir(member, filepath.Base(datadir.SnapDir("")))
+	if wal != nil && wal[0] == memberName {
+		b.walDir = b.addDir(member, wal[1:]...)
+	}
+}
+
+// addPart plans a part at path that is renamed as a whole, and returns path.
+func (r *run) addPart(b *build, path, to string) string {
+	r.parts = append(r.parts, part{path: path, fs: b.fs, from: path, to: to})
+	return path
+}
+
+// addDir plans the nested directories with these names in dir, and returns the path of the innermost one.
+func (b *build) addDir(dir string, names ...string) string {
+	for _, name := range names {
+		dir = filepath.Join(dir, name)
+		if !slices.Contains(b.dirs, dir) {
+			b.dirs = append(b.dirs, dir)
+		}
+	}
+	return dir
+}
+
+// addWAL plans a log directory that is not built with the data directory. Its part comes first. If the restore is
+// killed after that, there is a log without a db, with which etcd does not start (see datadir.EncodeWAL). With a db
 // but without a log, etcd would start as a new member.
 func (r *run) addWAL(b *build, t Target) error {
-	wal, err := examine(t.WALDir)
+	wal, err := examine(t.WALDir, "")
 	if err != nil {
 		return err
 	}

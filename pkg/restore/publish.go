@@ -14,7 +14,7 @@ import (
 // sweepAll removes the parts that killed restores to the same targets have left.
 func (r *run) sweepAll() error {
 	for _, p := range r.parts {
-		if err := sweep(p.fs, p.path); err != nil {
+		if err := sweep(p.fs, p.path, r.Targets...); err != nil {
 			return r.explain(err)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -25,8 +26,8 @@ type place struct {
 }
 
 // examine returns an error if path is not an empty directory. It ignores the parts that interrupted restores
-// have left.
-func examine(path string) (place, error) {
+// have left, and the entry with the name allowed.
+func examine(path, allowed string) (place, error) {
 	abs, err := filepath.Abs(path)
 	if err != nil {
 		return place{}, err
@@ -48,7 +49,7 @@ func examine(path string) (place, error) {
 		return place{}, hint.New(fmt.Errorf("inspect %s: %w", abs, err), "run it as the owner of the directory, or as root")
 	}
 	for _, e := range entries {
-		if name := e.Name(); name != "lost+found" && !isPart(name) {
+		if name := e.Name(); name != "lost+found" && name != allowed && !isPart(name) {
 			if err := datadir.InUse(abs); err != nil { // do not recommend to move the directory, because this would stop the etcd that uses it
 				return place{}, hint.New(fmt.Errorf("%w: %s: %w", ErrTarget, abs, err), "choose another directory, so that this etcd can continue to run")
 			}
@@ -109,7 +110,7 @@ func Sweep(fs durable.FS, t Target) error {
 		if _, err := os.Stat(filepath.Dir(dir)); dir == "" || errors.Is(err, os.ErrNotExist) {
 			continue
 		}
-		if err := sweep(fs, place{path: dir}.partPath()); err != nil {
+		if err := sweep(fs, place{path: dir}.partPath(), t); err != nil {
 			return err
 		}
 	}
@@ -119,7 +120,7 @@ func Sweep(fs durable.FS, t Target) error {
 // sweep removes the parts that killed restores have left. fresh is a path from partPath: sweep removes
 // directories that only differ from it in the random part. It keeps locked parts, because a running restore
 // uses them.
-func sweep(fs durable.FS, fresh string) error {
+func sweep(fs durable.FS, fresh string, targets ...Target) error {
 	dir := filepath.Dir(fresh)
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -137,7 +138,7 @@ func sweep(fs durable.FS, fresh string) error {
 		}
 		// Another restore may have removed the part meanwhile, and path may be another directory now.
 		if durable.Lock(part) == nil {
-			if same, _ := isAt(path, part); same && looksBuilt(part) {
+			if same, _ := isAt(path, part); same && looksBuilt(part, targets) {
 				err = fs.RemoveAll(path)
 			}
 		}
@@ -149,22 +150,29 @@ func sweep(fs durable.FS, fresh string) error {
 	return nil
 }
 
-// looksBuilt reports whether a part only contains names that a restore creates, because other programs may
-// use similar names for their directories.
-func looksBuilt(part *os.File) bool {
+// looksBuilt reports whether a part only contains names that a restore to these targets creates, because other
+// programs may use similar names for their directories.
+func looksBuilt(part *os.File, targets []Target) bool {
 	names, err := part.Readdirnames(-1)
 	if err != nil {
 		return false
 	}
 	for _, name := range names {
 		switch {
-		case name == "member", name == "snap", name == "wal":
+		case name == memberName, name == "snap", name == "wal":
 		case strings.HasSuffix(name, ".etcd"), strings.HasSuffix(name, ".wal"):
+		case slices.ContainsFunc(targets, func(t Target) bool { return leadsToWAL(name, t) }):
 		default:
 			return false
 		}
 	}
 	return true
+}
+
+// leadsToWAL reports whether name is on the path from the data directory of t to a WAL directory inside it.
+func leadsToWAL(name string, t Target) bool {
+	names, _ := innerWAL(t)
+	return slices.Contains(names, name)
 }
 
 // slack is the space that a member needs in addition to its db, in bytes: for the log, the raft snapshot and
