@@ -10,6 +10,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/datalock"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
@@ -24,6 +25,8 @@ type Plan struct {
 	Compact   bool     `json:"compact"`
 	Space     []Space  `json:"space,omitempty"`
 	Notes     []string `json:"notes"` // decisions and problems that the user should know
+
+	OldMembers []schema.Member `json:"-"` // members that the snapshot lists
 }
 
 // Snapshot describes the snapshot that is restored.
@@ -68,6 +71,7 @@ type decision struct {
 	mark       bool  // mark everything up to the restored revision as compacted
 	compacted  int64 // compacted revision of the new cluster
 	locked     bool  // the snapshot has the lock of an unfinished restore
+	oldMembers []schema.Member
 	notes      []string
 }
 
@@ -92,6 +96,7 @@ func (c *Config) decide(f *snapshot.File, now time.Time, kubernetes kubernetesCh
 	if err != nil {
 		return decision{}, err
 	}
+	d.oldMembers = facts.Members
 	d.locked = facts.Auth.Lock
 	if d.locked {
 		d.notes = append(d.notes, datalock.Removed)
@@ -168,4 +173,5 @@ func (p *Plan) setDecision(f *snapshot.File, d decision) {
 	p.Snapshot.Locked = d.locked
 	p.Revision = Revision{Proof: d.proof, Restored: d.restored(), Compacted: d.compacted}
 	p.Notes = append([]string{}, d.notes...)
+	p.OldMembers = d.oldMembers
 }

@@ -127,7 +127,8 @@ func (o *RestoreOptions) Run(ctx context.Context) error {
 	}
 	reporter.Finish()
 	o.warnOfDigits(plan)
-	plan.Notes = slices.Concat(plan.Notes, o.owners(plan), o.omittedMembers(ctx, cfg), o.onlyOnce(cfg, plan))
+	o.warnOfOmitted(cfg, plan)
+	plan.Notes = slices.Concat(plan.Notes, o.owners(plan), o.omittedMembers(cfg, plan), o.onlyOnce(cfg, plan))
 	others := o.otherHosts(cfg, plan)
 	o.warnOfOthers(others)
 	return printDone(o.Options, o.streams, "restored "+o.File, planResult(plan, false, others))
@@ -140,7 +141,8 @@ func (o *RestoreOptions) dryRun(ctx context.Context, cfg restore.Config) error {
 		return err
 	}
 	o.warnOfDigits(plan)
-	plan.Notes = slices.Concat(plan.Notes, o.omittedMembers(ctx, cfg), o.onlyOnce(cfg, plan))
+	o.warnOfOmitted(cfg, plan)
+	plan.Notes = slices.Concat(plan.Notes, o.omittedMembers(cfg, plan), o.onlyOnce(cfg, plan))
 	result := planResult(plan, true, nil)
 	if o.oneOfSeveral(cfg) && o.chosenHere(cfg, plan) {
 		commands, err := o.attempt(ctx, cfg, *plan)

@@ -65,6 +65,9 @@ func planText(p *restore.Plan, dryRun bool) string {
 		for _, m := range p.Members {
 			t.add("", startCommand(m))
 		}
+		if p.Members[0].WALDir == "" { // etcd would begin a new WAL there, and send no keys to members that join later
+			t.add("", "if etcd has a wal-dir setting, remove it")
+		}
 	}
 	return strings.TrimSuffix(t.text.String(), "\n")
 }
@@ -187,23 +190,31 @@ func place(m restore.Member) string {
 // that the other members may not get (invariant I4).
 var errSplit = errors.New("token, revision and snapshot must be the same for all members")
 
-// omittedMembers returns a note if --all-members is given without --initial-cluster. The new cluster then
-// has one member, even if the snapshot lists several. The note shows the flags that restore all of them.
-func (o *RestoreOptions) omittedMembers(ctx context.Context, cfg restore.Config) (notes []string) {
-	if !o.AllMembers || o.InitialCluster != "" || cfg.Stream != nil {
+// omitsMembers reports whether the new cluster has fewer members than the snapshot lists.
+func omitsMembers(cfg restore.Config, plan *restore.Plan) bool {
+	return len(cfg.Cluster.Members) < len(plan.OldMembers)
+}
+
+// warnOfOmitted prints a warning if old members are left out, because they may continue as a cluster of their own.
+func (o *RestoreOptions) warnOfOmitted(cfg restore.Config, plan *restore.Plan) {
+	if !omitsMembers(cfg, plan) {
+		return
+	}
+	fmt.Fprintf(o.streams.ErrOut, `warning: a restore creates a separate cluster, here with %d instead of %d members.
+  Stop all old members before it takes their place, or both accept writes.
+  If the old cluster still has a quorum, a broken member needs no restore:
+  replace it with "etcdctl member remove" and "etcdctl member add".
+`, len(cfg.Cluster.Members), len(plan.OldMembers))
+}
+
+// omittedMembers returns a note with the flags that restore all members of the snapshot, if some are left out.
+func (o *RestoreOptions) omittedMembers(cfg restore.Config, plan *restore.Plan) (notes []string) {
+	if !omitsMembers(cfg, plan) {
 		return nil
 	}
-	f, err := snapshot.OpenContext(ctx, cfg.Path)
-	if err != nil {
-		return nil
-	}
-	defer f.Close()
-	facts, err := f.Facts()
-	if err != nil || len(facts.Members) < 2 {
-		return nil
-	}
+
 	var pairs, learners []string
-	for _, m := range facts.Members {
+	for _, m := range plan.OldMembers {
 		name := cmp.Or(output.Clean(m.Name), strconv.FormatUint(m.ID, 16)) // a member that never started has no name
 		for _, u := range m.PeerURLs {
 			pairs = append(pairs, name+"="+output.Clean(u))
@@ -213,8 +224,13 @@ func (o *RestoreOptions) omittedMembers(ctx context.Context, cfg restore.Config)
 		}
 	}
 	slices.Sort(pairs)
-	return []string{fmt.Sprintf("the snapshot has %d members, but the new cluster has one. To restore all of them, with the same addresses, add:\n--initial-cluster %s%s",
-		len(facts.Members), output.Quote(strings.Join(pairs, ",")), strings.Join(learners, ""))}
+
+	how := "give each member's --name, and use"
+	if o.AllMembers {
+		how = "use"
+	}
+	return []string{fmt.Sprintf("the snapshot has %d members, but the new cluster has %d. To restore all of them, with the same addresses, %s:\n--initial-cluster %s%s",
+		len(plan.OldMembers), len(cfg.Cluster.Members), how, output.Quote(strings.Join(pairs, ",")), strings.Join(learners, ""))}
 }
 
 // onlyOnce returns a note if another restore with --all-members would create the same cluster at another revision.

@@ -1,6 +1,7 @@
 package snapshotx_test
 
 import (
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -41,5 +42,50 @@ func TestMembersThatWereLearners(t *testing.T) {
 	// Each member may have had the highest revision (I5).
 	if got := run(t, "revision", dirs[0], "--for", salvaged); !strings.Contains(got.out, "revision unknown for: m2, m3") {
 		t.Errorf("%+v", got)
+	}
+}
+
+// TestRestoreOmitsMembers checks that every restore with fewer members than the snapshot warns, and succeeds.
+func TestRestoreOmitsMembers(t *testing.T) {
+	t.Parallel()
+	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, Size: 3})
+	c.Start(t)
+	file := filepath.Join(t.TempDir(), "s.db")
+	archive := filepath.Join(t.TempDir(), "archive")
+	endpoint := "--endpoints=" + c.Endpoints()[0]
+	succeeded(t, run(t, "save", file, endpoint))
+	succeeded(t, run(t, "save", file+".zst", endpoint))
+	succeeded(t, run(t, "archive", archive, "--once", "--unencrypted", "--spool", t.TempDir(), endpoint))
+	c.Kill(t)
+
+	const one = "m1=http://127.0.0.1:1"
+	for name, tc := range map[string]struct {
+		args    []string // DIR is replaced
+		members int      // of the new cluster
+	}{
+		"no flags":       {[]string{file, "--data-dir=DIR"}, 1},
+		"named member":   {[]string{file, "--data-dir=DIR", "--name=m1", "--initial-cluster=" + one}, 1},
+		"dry run":        {[]string{file, "--data-dir=DIR", "--dry-run"}, 1},
+		"compact":        {[]string{file, "--data-dir=DIR", "--compact"}, 1},
+		"compressed":     {[]string{file + ".zst", "--data-dir=DIR"}, 1},
+		"standard input": {[]string{"-", "--data-dir=DIR"}, 1},
+		"archive":        {[]string{archive, "--data-dir=DIR"}, 1},
+		"all of one":     {[]string{file, "--output-dir=DIR", "--all-members"}, 1},
+		"all of two":     {[]string{file, "--output-dir=DIR", "--all-members", "--initial-cluster=" + one + ",m2=http://127.0.0.1:2"}, 2},
+		"all of three":   {[]string{file, "--output-dir=DIR", "--all-members", "--initial-cluster=" + c.InitialCluster()}, 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			args := []string{"restore"}
+			for _, a := range tc.args {
+				args = append(args, strings.Replace(a, "=DIR", "="+t.TempDir(), 1))
+			}
+
+			got := runStdin(t.Context(), read(t, file), args...)
+			warns := strings.Contains(got.err, fmt.Sprintf("with %d instead of 3 members", tc.members))
+			listsAll := strings.Contains(got.out, "--initial-cluster "+c.InitialCluster())
+			if want := tc.members < 3; got.code != 0 || warns != want || listsAll != want {
+				t.Errorf("%+v", got)
+			}
+		})
 	}
 }
