@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/signals"
 	"github.com/etcd-restore/etcd-restore/internal/link/idempotent"
 	"github.com/etcd-restore/etcd-restore/internal/link/sudostream"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
@@ -44,7 +45,7 @@ func runAgent(ctx context.Context, streams cli.Streams) int {
 		return run(ctx, streams, opts, true, args)
 	}
 	answer, err := request.Do(ctx, logsOf(args), func() idempotent.Answer {
-		var out, errOut bytes.Buffer // a write to a dropped link would end the process
+		var out, errOut bytes.Buffer // a write to a dropped link would fail
 		code := run(ctx, cli.Streams{In: stdin, Out: &out, ErrOut: &errOut}, opts, true, args)
 		return idempotent.Answer{Code: code, Stdout: out.Bytes(), Stderr: errOut.Bytes()}
 	})
@@ -71,6 +72,7 @@ func isLeft(args []string) bool { return len(args) > 3 && args[0] == detached.Ve
 
 // runLeft runs a detached job. Its output goes to the job's log.
 func runLeft(ctx context.Context, streams cli.Streams, args []string) int {
+	signals.IgnoreHangup()
 	notify := os.Getenv(detached.NotifySocket)
 	_ = os.Unsetenv(detached.NotifySocket)
 	stay, err := detached.Enter(args[1], args[2], notify)

@@ -6,16 +6,15 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/signals"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/detached"
@@ -29,8 +28,7 @@ import (
 // TestMain also runs the program itself, for tests that start it through a transport or as a job.
 func TestMain(m *testing.M) {
 	if isAgent(os.Args[1:]) || isLeft(os.Args[1:]) {
-		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-		defer stop()
+		ctx := signals.Context()
 		os.Exit(Run(ctx, cli.Streams{In: os.Stdin, Out: os.Stdout, ErrOut: os.Stderr}, os.Args[1:]))
 	}
 	if err := os.Setenv("ETCD_RESTORE_HOSTS_FILE", os.DevNull); err != nil { // not the hosts file of the user who runs the tests
@@ -109,7 +107,7 @@ func (u *uploads) waitForEnd(t *testing.T, name string) {
 	kit.Must(t, unix.Flock(int(lock.Fd()), unix.LOCK_EX))
 }
 
-// TestLeave checks that a job outlives the process that started it, and runs only once.
+// TestLeave checks that a job outlives the process that started it and a hangup, and runs only once.
 func TestLeave(t *testing.T) {
 	t.Parallel()
 	n := newUploads(t)
@@ -124,6 +122,7 @@ func TestLeave(t *testing.T) {
 	if cwd, err := os.Readlink("/proc/" + strconv.Itoa(left.PID) + "/cwd"); err != nil || cwd != "/" {
 		t.Errorf("it runs in %s, %v", cwd, err)
 	}
+	kit.Must(t, unix.Kill(left.PID, unix.SIGHUP))
 	if again := n.leave(t, "run-1", args); again.Started || again.PID != left.PID {
 		t.Errorf("another time: %+v", again)
 	}

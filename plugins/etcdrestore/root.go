@@ -97,6 +97,9 @@ func end(streams cli.Streams, opts *cli.Options, remote bool, err error) int {
 	if code == exitcode.Failed {
 		code = ofNode(err)
 	}
+	if exitcode.IsOutputClosed(code, err) {
+		return exitcode.OutputClosed
+	}
 	if code == exitcode.Interrupted && !errors.Is(err, prompt.ErrDeclined) { // the answer "no" is not an interruption
 		err = exitcode.Interrupt(err)
 		iostreams.DropEcho(streams.ErrOut)

@@ -57,6 +57,9 @@ func Run(ctx context.Context, streams Streams, args []string) int {
 		err = command.Execute(ctx, root)
 	}
 	code := exitcode.Of(err, exitTable())
+	if exitcode.IsOutputClosed(code, err) {
+		return exitcode.OutputClosed
+	}
 	if code == exitcode.Interrupted {
 		err = exitcode.Interrupt(err)
 		iostreams.DropEcho(streams.ErrOut)

@@ -13,9 +13,10 @@ type Mask interface {
 }
 
 // Masked returns streams that hide secrets. Out writes data unchanged: only text written to its [Words] is masked.
+// Writes to ErrOut never fail, so that a hook or an ssh whose messages are lost continues its work.
 func Masked(s Streams, m Mask) Streams {
 	s.Out = keep(s.Out, filter{w: s.Out, change: m.Hide, mask: m, data: true})
-	s.ErrOut = keep(s.ErrOut, filter{w: s.ErrOut, change: m.Hide, mask: m})
+	s.ErrOut = keep(s.ErrOut, filter{w: s.ErrOut, change: m.Hide, mask: m, lossy: true})
 	return s
 }
 
@@ -69,6 +70,7 @@ type filter struct {
 	change func([]byte) []byte
 	mask   Mask // nil if change does not hide secrets
 	data   bool // true: write unchanged
+	lossy  bool // true: ignore the errors of w
 }
 
 func (f filter) outermost() filter { return f }
@@ -78,7 +80,7 @@ func (f filter) Write(p []byte) (int, error) {
 	if !f.data {
 		text = f.change(p)
 	}
-	if _, err := f.w.Write(text); err != nil {
+	if _, err := f.w.Write(text); err != nil && !f.lossy {
 		return 0, err
 	}
 	return len(p), nil

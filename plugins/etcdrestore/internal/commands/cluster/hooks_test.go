@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"errors"
+	"io"
 	"strings"
 	"testing"
 
@@ -11,6 +12,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet/fleettest"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/secret"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // TestHooks checks the environment of a hook, and that its failure is reported.
@@ -37,6 +40,17 @@ func TestHooks(t *testing.T) {
 	if got, want := out.String(), "20260102T030405Z-4f2a before-stop cp1,cp2\n"; got != want {
 		t.Errorf("it printed %q, want %q", got, want)
 	}
+}
+
+// TestHookWithClosedOutput checks that a hook succeeds if no process reads its messages.
+func TestHookWithClosedOutput(t *testing.T) {
+	t.Parallel()
+	reader, closed := io.Pipe()
+	kit.Must(t, reader.Close())
+	_, streams := secret.Guard(cli.Streams{Out: closed, ErrOut: closed})
+
+	h := &hookRunner{out: streams.ErrOut}
+	kit.Must(t, h.do(t.Context(), hook{"before-stop", "echo message"}))
 }
 
 // TestHooksRefused checks that a hook for an unknown phase is a usage error.
