@@ -142,9 +142,11 @@ func lockSpool(dir string) (writer string, release func(), err error) {
 // removeLeftovers removes the files that a killed archiver has left in the spool, except for changes that are
 // not archived yet.
 func removeLeftovers(dir string) {
-	left, _ := filepath.Glob(filepath.Join(dir, baseFile+"*"))
-	for _, file := range append(left, filepath.Join(dir, "backlog")) {
-		_ = os.RemoveAll(file)
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), baseFile) || strings.HasPrefix(e.Name(), backlogFile) {
+			_ = os.RemoveAll(filepath.Join(dir, e.Name()))
+		}
 	}
 	var folders []string
 	_ = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {

@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archiver/internal/statemachine"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
@@ -20,11 +23,45 @@ import (
 
 // saving is a new snapshot on the local disk.
 type saving struct {
-	file   string
+	file   *scratch.File
 	after  int64     // it must include this revision
 	watch  member    // the member whose watch must deliver the same keys as the snapshot contains; nil: this is already known
 	member string    // ID of the member that sent it, in hexadecimal
 	at     time.Time // it contains no later changes
+
+	mu        sync.Mutex // held while the file is opened or discarded
+	discarded bool
+}
+
+// open opens the snapshot. It fails after discard, because the path of the file may then lead to another one.
+func (s *saving) open(ctx context.Context) (*snapshot.File, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.discarded {
+		return nil, os.ErrClosed
+	}
+	return snapshot.OpenContext(ctx, s.file.Part())
+}
+
+func (s *saving) discard() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.discarded = true
+	s.file.Discard()
+}
+
+// sending is a snapshot that is being packed and uploaded.
+type sending struct {
+	plain  *saving
+	packed *scratch.File // compressed and encrypted
+}
+
+// discard removes both files. It does nothing if s is nil.
+func (s *sending) discard() {
+	if s != nil {
+		s.plain.discard()
+		s.packed.Discard()
+	}
 }
 
 // takeBase starts to save a snapshot that includes the revision after. Meanwhile, the backlog stores the
@@ -36,14 +73,18 @@ func (a *archiver) takeBase(after int64) statemachine.Event {
 	}
 	if !a.machine.Once {
 		var err error
-		if a.backlog, err = newBacklog(filepath.Join(a.Spool, "backlog"), after, a.clock.now()); err != nil {
+		if a.backlog, err = newBacklog(a.Spool, after, a.clock.now()); err != nil {
 			return statemachine.Failed{Err: err}
 		}
 		if len(a.tracks()) == 0 {
 			a.Listener.Follow(a.member.endpoint(), nil)
 		}
 	}
-	s := &saving{file: filepath.Join(a.Spool, baseFile), after: after}
+	file, err := scratch.NewFile(filepath.Join(a.Spool, baseFile))
+	if err != nil {
+		return savingFailed(err)
+	}
+	s := &saving{file: file, after: after}
 	a.taking = s
 	member := a.member
 	if !a.machine.Once && len(a.tracks()) == 0 {
@@ -51,27 +92,32 @@ func (a *archiver) takeBase(after int64) statemachine.Event {
 	}
 	a.start(a.connection, func(ctx context.Context) statemachine.Event {
 		var err error
-		s.member, err = member.save(ctx, after, s.file)
+		s.member, err = member.save(ctx, after, a.Spool, s.file)
 		s.at = a.clock.now()
 		var saved statemachine.Saved
 		if err == nil {
 			saved.Cluster, saved.Ahead, err = member.log(ctx)
 		}
-		switch {
-		case errors.Is(err, errRoom), durable.DiskFull(err):
-			return statemachine.NoSpace{Err: err}
-		case err != nil:
-			return statemachine.Failed{Err: err}
+		if err != nil {
+			return savingFailed(err)
 		}
 		return saved
 	})
 	return nil
 }
 
+// savingFailed returns the event for a snapshot that could not be saved.
+func savingFailed(err error) statemachine.Event {
+	if errors.Is(err, errRoom) || durable.DiskFull(err) {
+		return statemachine.NoSpace{Err: err}
+	}
+	return statemachine.Failed{Err: err}
+}
+
 // discard removes a snapshot that will not be archived, and the backlog.
 func (a *archiver) discard() {
 	if a.taking != nil {
-		_ = os.Remove(a.taking.file) // it may not exist yet; then the next snapshot overwrites it
+		a.taking.discard()
 		a.taking = nil
 	}
 	a.discardBacklog()
@@ -79,7 +125,7 @@ func (a *archiver) discard() {
 
 func (a *archiver) discardBacklog() {
 	if a.backlog != nil {
-		_ = os.RemoveAll(a.backlog.dir) // if this fails, the next start removes it
+		a.backlog.discard()
 		a.backlog = nil
 	}
 }
@@ -87,7 +133,7 @@ func (a *archiver) discardBacklog() {
 // examine reads the snapshot: its revision, its hash, and whether its records fit the known Links of a
 // timeline. If they do not fit, or there is no timeline, the snapshot begins a new one.
 func (a *archiver) examine(ctx context.Context, s *saving, as statemachine.Examine) statemachine.Event {
-	file, err := snapshot.OpenContext(ctx, s.file)
+	file, err := s.open(ctx)
 	if err != nil {
 		return statemachine.Failed{Err: err}
 	}
@@ -178,18 +224,19 @@ func (a *archiver) join(b archive.Base) statemachine.Event {
 		}
 	}
 	b.Name = archive.NewBase(b.At.Revision, b.Taken)
-	file := a.taking.file + "." + b.Name // a unique name, because the next snapshot may be saved before this one is uploaded
-	if err := os.Rename(a.taking.file, file); err != nil {
+	packed, err := scratch.NewFile(filepath.Join(a.Spool, baseFile+".packed"))
+	if err != nil {
 		return statemachine.RecordingFailed{Err: err}
 	}
+	s := &sending{a.taking, packed}
 	a.taking = nil
-	a.sending = file
+	a.sending = s
 	at := b.At
 	if a.next != nil {
 		a.next.folder = b.Name
 		at = a.next.end()
 	}
-	a.start(a.upload, func(ctx context.Context) statemachine.Event { return a.store(ctx, b, file) })
+	a.start(a.upload, func(ctx context.Context) statemachine.Event { return a.store(ctx, b, s) })
 	return statemachine.Joined{Base: b, At: at}
 }
 
@@ -231,26 +278,23 @@ func (a *archiver) follow(b *archive.Base) (err error) {
 }
 
 // store compresses, encrypts and uploads a snapshot.
-func (a *archiver) store(ctx context.Context, b archive.Base, file string) statemachine.Event {
+func (a *archiver) store(ctx context.Context, b archive.Base, s *sending) statemachine.Event {
 	var err error
-	if b.Snapshot, err = a.pack(ctx, file); err != nil {
-		return statemachine.RecordingFailed{Err: errors.Join(err, os.Remove(file), os.RemoveAll(file+packedSuffix))}
+	if b.Snapshot, err = a.pack(ctx, s); err != nil {
+		s.discard()
+		return statemachine.RecordingFailed{Err: err}
 	}
-	return a.put(ctx, b, file)
+	s.plain.discard()
+	return a.put(ctx, b, s.packed)
 }
 
 // put uploads a packed snapshot. If the store fails, the upload is tried again.
-func (a *archiver) put(ctx context.Context, b archive.Base, file string) statemachine.Event {
-	packed, err := os.Open(file)
-	if err != nil {
-		return statemachine.RecordingFailed{Err: err}
-	}
-	defer packed.Close()
-	err = a.Archive.PutBase(ctx, b, packed)
+func (a *archiver) put(ctx context.Context, b archive.Base, packed *scratch.File) statemachine.Event {
+	err := a.Archive.PutBase(ctx, b, packed.OS())
 	if err != nil && ctx.Err() == nil && !errors.Is(err, archive.ErrOvertaken) && !a.machine.Once {
-		return retry{err, func(ctx context.Context) statemachine.Event { return a.put(ctx, b, file) }}
+		return retry{err, func(ctx context.Context) statemachine.Event { return a.put(ctx, b, packed) }}
 	}
-	_ = os.Remove(file) // it may already be removed
+	packed.Discard()
 	if a.machine.Once && errors.Is(err, archive.ErrOvertaken) {
 		a.removeUpload(ctx, b)
 	}
@@ -275,23 +319,12 @@ func (a *archiver) removeUpload(ctx context.Context, b archive.Base) {
 	}
 }
 
-const packedSuffix = ".packed"
-
-// pack replaces a snapshot with its compressed and encrypted form.
-func (a *archiver) pack(ctx context.Context, file string) (archive.Digest, error) {
-	db, err := os.Open(file)
-	if err != nil {
-		return archive.Digest{}, err
-	}
-	defer db.Close()
-	packed, err := os.Create(file + packedSuffix)
-	if err != nil {
-		return archive.Digest{}, err
-	}
-	defer packed.Close()
+// pack writes the compressed and encrypted form of a snapshot.
+func (a *archiver) pack(ctx context.Context, s *sending) (archive.Digest, error) {
+	db := io.NewSectionReader(s.plain.file.OS(), 0, math.MaxInt64)
 	limited := &reserveWriter{Writer: io.Discard, dir: a.Spool}
-	digest, err := a.Archive.Key.Pack(ctxio.Reader(ctx, io.TeeReader(db, limited)), packed)
-	return digest, errors.Join(err, os.Rename(packed.Name(), file))
+	digest, err := a.Archive.Key.Pack(ctxio.Reader(ctx, io.TeeReader(db, limited)), s.packed.OS())
+	return digest, s.packed.Explain(err)
 }
 
 // useBase replaces the current base with a new one that is in the archive.

@@ -44,7 +44,7 @@ type archiver struct {
 	next        *track       // changes after the base that is being uploaded; nil: there is none
 	backlog     *backlog     // changes that may follow the snapshot that is being taken; nil: there is none
 	taking      *saving
-	sending     string   // file of the snapshot that is being uploaded
+	sending     *sending // the last snapshot that was passed to an upload; nil: there is none
 	ownSegments []string // segments since the last inspection; the first one was already inspected
 	result      chan error
 }
@@ -113,13 +113,20 @@ func newArchiver(cfg Config, name string, m statemachine.Machine) *archiver {
 	return a
 }
 
-// baseFile is the name of a new snapshot in the spool.
-const baseFile = "base.db"
+// The names of temporary files in the spool begin with these, if the files need names: see scratch.NewFile.
+const (
+	baseFile    = "base.db"
+	backlogFile = "backlog"
+)
 
 // run archives until ctx ends or the machine finishes.
 func (a *archiver) run(ctx context.Context) error {
 	var working sync.WaitGroup
-	defer working.Wait()
+	defer func() {
+		working.Wait()
+		a.discard()
+		a.sending.discard()
+	}()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	a.start = func(s *scope, work func(context.Context) statemachine.Event) {
@@ -256,7 +263,7 @@ func (a *archiver) do(ctx context.Context, action statemachine.Action) statemach
 		a.inspect()
 	case statemachine.StopRecording:
 		a.upload.end()
-		_ = os.Remove(a.sending) // the upload has ended, or has already opened the file
+		a.sending.discard()
 		next := a.next
 		a.upload = newScope(ctx)
 		a.live = nil

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +14,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
 	"github.com/etcd-restore/etcd-restore/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archiver/internal/statemachine"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
@@ -51,9 +50,9 @@ type member interface {
 	throughProxy() bool
 	// follows returns an error if the watch may have delivered changes of another cluster.
 	follows(ctx context.Context) error
-	// save writes a snapshot to a file, and returns the ID of the member that sent it: if possible, another
-	// one than this. The snapshot includes the revision after.
-	save(ctx context.Context, after int64, file string) (from string, err error)
+	// save writes a snapshot to a file in dir, and returns the ID of the member that sent it: if possible,
+	// another one than this. The snapshot includes the revision after.
+	save(ctx context.Context, after int64, dir string, file *scratch.File) (from string, err error)
 }
 
 // connect chooses a member. After a failure, the next attempt has a new client: a client does not repeat a login that
@@ -279,19 +278,18 @@ func (m *etcdMember) follows(ctx context.Context) error {
 	return m.checkSame(ctx)
 }
 
-func (m *etcdMember) save(ctx context.Context, after int64, file string) (string, error) {
+func (m *etcdMember) save(ctx context.Context, after int64, dir string, file *scratch.File) (string, error) {
 	from, err := m.choose(ctx, after)
 	if err != nil {
 		return "", err
 	}
-	dir := filepath.Dir(file)
 	if durable.Spare(dir) < 2*from.DBSize { // for the snapshot, and for its compressed form
 		return "", noRoom(dir)
 	}
-	_, err = m.cluster.Save(ctx, from.Endpoint, file, etcdclient.SaveOptions{Force: true, Compress: func(w io.Writer) (io.WriteCloser, error) {
-		return &reserveWriter{Writer: w, dir: dir}, nil
-	}})
-	return fmt.Sprintf("%x", from.MemberID), err
+	if _, err := m.cluster.Snapshot(ctx, from.Endpoint, &reserveWriter{Writer: file, dir: dir}, etcdclient.StreamOptions{}); err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%x", from.MemberID), file.Sync() // some file systems only report a full disk now
 }
 
 // choose waits until a member can send a snapshot that includes the revision after. It prefers other members

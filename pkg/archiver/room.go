@@ -40,7 +40,8 @@ func (s *reserveWriter) Write(p []byte) (int, error) {
 	return s.Writer.Write(p)
 }
 
-func (s *reserveWriter) Close() error { return nil }
+// Begin implements etcdclient.Sink. The caller has already checked the free space.
+func (s *reserveWriter) Begin(int64) error { return nil }
 
 // withReserve returns a bucket that leaves some free space if place is a directory on the same disk as the
 // spool. This is often the only disk of the host, and an archive grows without limit.

@@ -8,12 +8,14 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archiver/internal/statemachine"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
@@ -217,20 +219,23 @@ func (a *simulatedArchiver) watch(ctx context.Context, after int64) (read func(c
 }
 
 // save takes the snapshot from a member that can be a little behind.
-func (a *simulatedArchiver) save(_ context.Context, after int64, file string) (string, error) {
+func (a *simulatedArchiver) save(_ context.Context, after int64, dir string, file *scratch.File) (string, error) {
+	if named, _ := filepath.Glob(filepath.Join(dir, baseFile+"*")); len(named) > 0 && runtime.GOOS == "linux" {
+		a.world.t.Errorf("a kill would leave %q", named)
+	}
 	e := a.etcd
 	if e.now.revision < after || !e.reachable() {
 		return "", errUnreachable
 	}
 	if a.full.After(a.world.now) {
-		return "", errors.Join(os.WriteFile(file, []byte("incomplete"), 0o600), errors.New("no space left on device"))
+		return "", errors.Join(os.WriteFile(file.Part(), []byte("incomplete"), 0o600), errors.New("no space left on device"))
 	}
 	if a.small.After(a.world.now) {
-		return "", noRoom(file)
+		return "", noRoom(dir)
 	}
 	at := e.now.earlier(max(after, e.compacted, e.now.revision-int64(a.world.random.IntN(3))))
 	a.saved, a.oldest = at, e.compacted
-	return fmt.Sprint(e.id), e.save(at, file)
+	return fmt.Sprint(e.id), e.save(at, file.Part())
 }
 
 // listener checks the reports of an archiver.

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -159,7 +158,6 @@ type simulatedWatch struct {
 
 // save writes the database of a member with this history.
 func (e *simulatedEtcd) save(h *history, file string) error {
-	_ = os.Remove(file)
 	db, err := bbolt.Open(file, 0o600, &bbolt.Options{NoSync: true, NoFreelistSync: true})
 	if err != nil {
 		return err

@@ -2,12 +2,11 @@ package archiver
 
 import (
 	"bytes"
-	"os"
 	"path/filepath"
-	"strconv"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 )
 
@@ -58,13 +57,14 @@ func (t *track) next(name string) error {
 }
 
 // backlog stores the changes from a watch until the snapshot that they follow has been examined. If they are
-// too many for the memory, it writes them to the local disk, without encryption.
+// too many for the memory, it writes them to a temporary file in dir, without encryption.
 type backlog struct {
 	dir      string
 	after    int64
 	since    time.Time
 	recorder *archive.Recorder
-	files    int
+	file     *scratch.File // nil: all changes are in the memory
+	sizes    []int64       // of the segments in file, in bytes
 }
 
 // newBacklog returns a backlog for the changes after a revision.
@@ -87,11 +87,14 @@ func (b *backlog) add(t transaction, now time.Time) error {
 	if durable.Spare(b.dir) < int64(len(object)) {
 		return noRoom(b.dir)
 	}
-	if err := os.MkdirAll(b.dir, 0o700); err != nil {
-		return err
+	if b.file == nil {
+		if b.file, err = scratch.NewFile(filepath.Join(b.dir, backlogFile)); err != nil {
+			return err
+		}
 	}
-	b.files++
-	return os.WriteFile(b.file(b.files), object, 0o600)
+	b.sizes = append(b.sizes, int64(len(object)))
+	_, err = b.file.OS().Write(object)
+	return b.file.Explain(err)
 }
 
 func (b *backlog) finish(now time.Time) ([]byte, error) {
@@ -103,7 +106,11 @@ func (b *backlog) finish(now time.Time) ([]byte, error) {
 	return object, b.recorder.Begin(to, until)
 }
 
-func (b *backlog) file(n int) string { return filepath.Join(b.dir, strconv.Itoa(n)) }
+func (b *backlog) discard() {
+	if b.file != nil {
+		b.file.Discard()
+	}
+}
 
 // replay calls visit for all stored changes.
 func (b *backlog) replay(now time.Time, visit func(archive.Revision) error) error {
@@ -111,11 +118,13 @@ func (b *backlog) replay(now time.Time, visit func(archive.Revision) error) erro
 	if err != nil {
 		return err
 	}
-	for n := range b.files {
-		object, err := os.ReadFile(b.file(n + 1))
-		if err != nil {
+	var offset int64
+	for _, size := range b.sizes {
+		object := make([]byte, size)
+		if _, err := b.file.OS().ReadAt(object, offset); err != nil {
 			return err
 		}
+		offset += size
 		if err := (archive.Key{}).Replay(bytes.NewReader(object), visit); err != nil {
 			return err
 		}

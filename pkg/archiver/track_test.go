@@ -41,15 +41,16 @@ func TestManyChanges(t *testing.T) {
 	kit.Must(t, err)
 	a.backlog, err = newBacklog(t.TempDir(), 1, now)
 	kit.Must(t, err)
+	defer a.backlog.discard()
 	var sent, replayed [][]byte
 	random := rand.NewChaCha8([32]byte{})
-	for i, step := range []struct{ size, files int }{{pieceSize - 1<<20, 0}, {2 << 20, 1}, {10, 1}} {
+	for i, step := range []struct{ size, files int }{{pieceSize - 1<<20, 0}, {2 << 20, 1}, {10, 1}, {pieceSize + 1, 2}} {
 		kv := &mvccpb.KeyValue{Key: []byte("key"), ModRevision: int64(i + 2), Value: make([]byte, step.size)}
 		_, _ = random.Read(kv.Value) // never fails
 		value, err := proto.Marshal(kv)
 		kit.Must(t, err, a.add(t.Context(), transaction{revision: kv.ModRevision, records: []archive.Record{{Value: value}}}))
-		if sent = append(sent, value); a.backlog.files != step.files || len(a.ownSegments) != step.files {
-			t.Errorf("after change %d: %d files of the backlog, and the segments %q", i+1, a.backlog.files, a.ownSegments)
+		if sent = append(sent, value); len(a.backlog.sizes) != step.files || len(a.ownSegments) != step.files {
+			t.Errorf("after change %d: %d segments of the backlog, and the segments %q", i+1, len(a.backlog.sizes), a.ownSegments)
 		}
 	}
 	kit.Must(t, a.backlog.replay(now, func(r archive.Revision) error {
