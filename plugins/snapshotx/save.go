@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
@@ -159,7 +160,7 @@ func (o *SaveOptions) Run(ctx context.Context) error {
 	options := etcdclient.StreamOptions{StallTimeout: o.StallTimeout, Progress: reporter}
 	start := time.Now()
 	if o.raises() {
-		saved, err := o.create(ctx, source{name: member.Endpoint, size: member.DBSize, write: func(w *newfile.File) error {
+		saved, err := o.create(ctx, source{name: member.Endpoint, size: member.DBSize, write: func(w *scratch.File) error {
 			_, err := client.Snapshot(ctx, member.Endpoint, w, options)
 			return err
 		}}, reporter)

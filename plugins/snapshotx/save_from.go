@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/savefile"
 )
 
 // saveFrom writes a snapshot file, or a state from an archive, to a new file.
@@ -33,9 +34,12 @@ func (o *SaveOptions) saveFrom(ctx context.Context) error {
 		return o.saveArchived(ctx, url, moment, reporter)
 	}
 	name := (&Input{File: o.From}).name()
-	from := source{name: name, write: func(w *newfile.File) error { return o.copyFile(ctx, name, w, reporter) }}
-	if info, err := os.Stat(o.From); err == nil {
-		from.size = info.Size()
+	from := source{name: name, write: func(w *scratch.File) error { return o.copyFile(ctx, name, w, reporter) }}
+	if o.From != stdin {
+		var err error
+		if from.size, _, err = savefile.Measure(o.From); err != nil {
+			return err
+		}
 	}
 	saved, err := o.create(ctx, from, reporter)
 	if err != nil || o.File == stdout {
@@ -55,7 +59,7 @@ type savedCopyJSON struct {
 
 // copyFile copies the snapshot file of --from, and checks the SHA-256 of the copy. name is the name of the snapshot
 // in messages.
-func (o *SaveOptions) copyFile(ctx context.Context, name string, w *newfile.File, p *progress.Reporter) error {
+func (o *SaveOptions) copyFile(ctx context.Context, name string, w *scratch.File, p *progress.Reporter) error {
 	in, err := o.openFrom(ctx)
 	if err != nil {
 		return err
@@ -118,7 +122,7 @@ func (o *SaveOptions) saveArchived(ctx context.Context, url, text string, report
 	defer past.Close()
 	reporter.Finish()
 	archiveinput.Warn(o.streams.ErrOut, past, moment)
-	from := source{name: url, write: func(w *newfile.File) error { return past.Make(ctx, w, w.OS()) }}
+	from := source{name: url, write: func(w *scratch.File) error { return past.Make(ctx, w, w.OS()) }}
 	if o.raises() && past.State.Highest > past.State.Revision {
 		from.seen = []revision.Evidence{{Source: "the archive", Revision: past.State.Highest}}
 	}
@@ -152,7 +156,7 @@ type source struct {
 	name  string
 	size  int64                     // its least size in bytes; 0: not known
 	seen  []revision.Evidence       // known revisions of its cluster
-	write func(*newfile.File) error // writes its database to an empty file
+	write func(*scratch.File) error // writes its database to an empty file
 }
 
 func (o *SaveOptions) raises() bool {
@@ -175,7 +179,7 @@ func (o *SaveOptions) create(ctx context.Context, from source, p *progress.Repor
 	}
 	sum, err := o.fill(ctx, file.Draft(), from, p)
 	if err != nil {
-		return savedFile{}, err
+		return savedFile{}, file.Explain(err)
 	}
 	written, err := file.Commit(ctx)
 	if err != nil {
@@ -186,7 +190,7 @@ func (o *SaveOptions) create(ctx context.Context, from source, p *progress.Repor
 
 // createOnStdout needs a temporary file, because the database changes while it is written.
 func (o *SaveOptions) createOnStdout(ctx context.Context, from source, p *progress.Reporter) error {
-	db, err := newfile.Create(filepath.Join(os.TempDir(), "etcd-snapshot.db"))
+	db, err := savefile.InTempDir()
 	if err != nil {
 		return err
 	}
@@ -208,7 +212,7 @@ func (o *SaveOptions) createOnStdout(ctx context.Context, from source, p *progre
 }
 
 // fill writes the complete snapshot to db, and returns the SHA-256 of its database.
-func (o *SaveOptions) fill(ctx context.Context, db *newfile.File, from source, p *progress.Reporter) (string, error) {
+func (o *SaveOptions) fill(ctx context.Context, db *scratch.File, from source, p *progress.Reporter) (string, error) {
 	if err := from.write(db); err != nil {
 		return "", db.Explain(err)
 	}

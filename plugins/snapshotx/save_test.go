@@ -230,12 +230,16 @@ func TestSaveNeedsRoomOnce(t *testing.T) {
 	small := t.TempDir()
 	linux.Mount(t, "tmpfs", small, "tmpfs", 0, "size=32k")
 	defer func() { kit.Must(t, syscall.Unmount(small, 0)) }()
+	packed := filepath.Join(t.TempDir(), "s.db.gz")
+	archive := filepath.Join(t.TempDir(), "archive")
+	succeeded(t, run(t, "save", packed, "--endpoints", endpoint))
+	succeeded(t, run(t, "archive", archive, "--once", "--unencrypted", "--spool", t.TempDir(), "--endpoints", endpoint))
 	for dir, temp := range map[string]string{large: small, small: large} {
 		t.Setenv("TMPDIR", temp)
 		for _, name := range []string{"s.db.gz", "s.db.zst"} {
-			for _, flags := range [][]string{nil, {"--bump-revision=auto"}} {
+			for _, flags := range [][]string{nil, {"--bump-revision=auto"}, {"--from", packed}, {"--from", archive}, {"--from", "-"}} {
 				file := filepath.Join(dir, name)
-				if got := run(t, append([]string{"save", file, "--endpoints", endpoint}, flags...)...); got.code != 0 {
+				if got := runStdin(t.Context(), read(t, packed), append([]string{"save", file, "--endpoints", endpoint}, flags...)...); got.code != 0 {
 					t.Fatalf("%s %v: %+v", file, flags, got)
 				}
 				kit.Must(t, os.Remove(file))

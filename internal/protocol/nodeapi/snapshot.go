@@ -124,7 +124,7 @@ type ExportRequest struct {
 	File       LentFile
 	To         string // compressed if it ends in .gz or .zst
 	Force      bool   // replace an existing file
-	Unverified bool   // the snapshot's own SHA-256 was not checked
+	Unverified bool   // the snapshot's own SHA-256 was not checked; older programs on a node only check it then
 }
 
 // Exported describes the file that Export has written.

@@ -1,8 +1,8 @@
 // Package savefile writes the file of every save command. The file is compressed if its name says so. It appears, or
 // replaces an older one, only after its database was read without an error, and it is on disk.
 //
-// The source of a snapshot checks the SHA-256 while the bytes arrive, so this package does not repeat that. It reads
-// the database from an uncompressed copy, and never unpacks its own result.
+// The source of a snapshot checks the SHA-256 while the bytes arrive, so this package only repeats that before it
+// replaces a file. It reads the database from an uncompressed copy, and never unpacks its own result.
 package savefile
 
 import (
@@ -19,9 +19,6 @@ import (
 type Target struct {
 	Path  string
 	Force bool // replace an existing file
-
-	// Unverified means that the source has not checked the snapshot's SHA-256. It is then checked before a file is replaced.
-	Unverified bool
 
 	// NoDigest leaves Result.Converted nil, which saves a SHA-256 of the file.
 	NoDigest bool

@@ -8,7 +8,9 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
@@ -16,7 +18,7 @@ import (
 // Writer receives an uncompressed snapshot, either through Write or through Draft.
 type Writer struct {
 	target   Target
-	plain    *newfile.File // becomes the target, unless that is compressed
+	plain    *scratch.File // becomes the target, unless that is compressed
 	packed   *packedFile   // nil: the target is not compressed
 	streamed bool          // Write has passed the snapshot to packed
 }
@@ -26,15 +28,32 @@ func (t Target) Create() (*Writer, error) {
 	if err := t.Check(); err != nil {
 		return nil, err
 	}
-	plain, err := newfile.Create(t.Path)
+	plain, err := t.createPlain()
 	if err != nil {
 		return nil, err
 	}
 	return t.newWriter(plain)
 }
 
+// createPlain creates the uncompressed file. It only needs a name if it becomes the target.
+func (t Target) createPlain() (*scratch.File, error) {
+	if t.Compressed() {
+		return scratch.NewFile(t.Path)
+	}
+	file, err := newfile.Create(t.Path)
+	if err != nil {
+		return nil, err
+	}
+	return &scratch.File{File: file}, nil
+}
+
+// InTempDir creates a file in TMPDIR for an uncompressed snapshot. The caller must call Discard in the end.
+func InTempDir() (*scratch.File, error) {
+	return scratch.NewFile(filepath.Join(os.TempDir(), "etcd-snapshot.db"))
+}
+
 // newWriter takes ownership of plain.
-func (t Target) newWriter(plain *newfile.File) (w *Writer, err error) {
+func (t Target) newWriter(plain *scratch.File) (w *Writer, err error) {
 	w = &Writer{target: t, plain: plain}
 	if !t.Compressed() {
 		return w, nil
@@ -46,13 +65,28 @@ func (t Target) newWriter(plain *newfile.File) (w *Writer, err error) {
 	return w, nil
 }
 
-// Begin returns an error if there is no room for a snapshot of size bytes. It is optional, and precedes Write and Draft.
-// If the directory may be too small for both a compressed file and its uncompressed copy, it tries TMPDIR for the copy.
+// Begin returns an error if there is no room for a snapshot of size bytes; 0 means that the size is unknown. Begin is
+// optional, and precedes Write and Draft. It may move the uncompressed copy of a compressed file to TMPDIR.
 func (w *Writer) Begin(size int64) error {
-	if w.packed != nil && w.plain.Begin(2*size) != nil {
+	if w.packed != nil && w.prefersTempDir(size) {
 		w.tryTempDir(size)
 	}
-	err := w.plain.Begin(size)
+	return w.Explain(w.plain.Begin(size))
+}
+
+// prefersTempDir reports whether the target's directory may be too small for both a compressed file and its uncompressed
+// copy. If the size is unknown, it reports whether TMPDIR has more free space.
+func (w *Writer) prefersTempDir(size int64) bool {
+	if size > 0 {
+		return w.plain.Begin(2*size) != nil
+	}
+	free, _, err := durable.Space(os.TempDir())
+	return err == nil && w.plain.Begin(free) != nil
+}
+
+// Explain adds a hint to an error of the uncompressed file, if its disk is full.
+func (w *Writer) Explain(err error) error {
+	err = w.plain.Explain(err)
 	if w.packed != nil && errors.Is(err, newfile.ErrNoSpace) {
 		return hint.New(err, "the snapshot is checked uncompressed: free some space, or set TMPDIR to a directory with enough space for it")
 	}
@@ -61,7 +95,7 @@ func (w *Writer) Begin(size int64) error {
 
 // tryTempDir moves the empty uncompressed copy to TMPDIR, if size bytes can be written there.
 func (w *Writer) tryTempDir(size int64) {
-	other, err := newfile.Create(filepath.Join(os.TempDir(), "etcd-snapshot.db"))
+	other, err := InTempDir()
 	if err != nil {
 		return
 	}
@@ -80,13 +114,13 @@ func (w *Writer) Write(b []byte) (int, error) {
 	}
 	w.streamed = true
 	if n, err := w.plain.OS().Write(b); err != nil { // OS, because this copy need not be synced
-		return n, w.plain.Explain(err)
+		return n, w.Explain(err)
 	}
 	return w.packed.encoder.Write(b)
 }
 
 // Draft returns the uncompressed file, for a caller that changes what it has written. Commit then compresses it.
-func (w *Writer) Draft() *newfile.File { return w.plain }
+func (w *Writer) Draft() *scratch.File { return w.plain }
 
 // Commit checks the snapshot, and gives the file its name.
 func (w *Writer) Commit(ctx context.Context) (Result, error) {
@@ -143,7 +177,7 @@ func (w *Writer) inspect(ctx context.Context) (*snapshot.Status, error) {
 		return nil, err
 	}
 	defer file.Close()
-	verify := w.target.Unverified && w.target.replaces()
+	verify := w.target.replaces()
 	status, err := file.ReadStatus(ctx, snapshot.StatusOptions{Digest: verify})
 	if err != nil {
 		return nil, err
@@ -158,7 +192,7 @@ func (w *Writer) publish(ctx context.Context) error {
 	if err := ctx.Err(); err != nil { // after this, the file exists
 		return err
 	}
-	file := w.plain
+	file := w.plain.File
 	if w.packed != nil {
 		file = w.packed.file
 	}

@@ -51,14 +51,14 @@ func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, file string) (*Result, e
 	}
 	defer loan.Drop(ctx)
 	r.Saved = loan.Saved
-	unverified := loan.From == nodeapi.FromFile
 	if onNode {
+		unverified := loan.From == nodeapi.FromFile
 		exported, err := p.export(ctx, loan, to, nodeapi.ExportRequest{File: *loan.File, To: at.File, Force: p.force, Unverified: unverified})
 		r.Hash = exported.Hash
 		r.Written = savefile.Digest{Size: exported.Size, SHA256: exported.SHA256}
 		return r, err
 	}
-	saved, err := loan.Save(ctx, p.Node.Name, savefile.Target{Path: file, Force: p.force, Unverified: unverified})
+	saved, err := loan.Save(ctx, p.Node.Name, savefile.Target{Path: file, Force: p.force})
 	if err != nil {
 		return nil, err
 	}
