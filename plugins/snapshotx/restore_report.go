@@ -65,7 +65,7 @@ func planText(p *restore.Plan, dryRun bool) string {
 		for _, m := range p.Members {
 			t.add("", startCommand(m))
 		}
-		if p.Members[0].WALDir == "" { // etcd would begin a new WAL there, and send no keys to members that join later
+		if len(p.Members) > 0 && p.Members[0].WALDir == "" { // etcd would begin a new WAL there, and send no keys to members that join later
 			t.add("", "if etcd has a wal-dir setting, remove it")
 		}
 	}
