@@ -77,6 +77,7 @@ type Decision struct {
 
 	Downgrade   string `json:"downgrade,omitempty"`   // version of Kubernetes to which the manifests return with the data
 	ManifestsOf string `json:"manifestsOf,omitempty"` // ID of an earlier restore: the manifests that it has replaced return with the data
+	RollbackOf  string `json:"rollbackOf,omitempty"`  // ID of an earlier restore: the snapshot is the data that it has replaced
 }
 
 // Replaces reports whether the restore also exchanges manifests.

@@ -52,6 +52,7 @@ type Plan struct {
 
 	Downgrade   string `json:"downgrade,omitempty"`   // version of Kubernetes to which the manifests return
 	ManifestsOf string `json:"manifestsOf,omitempty"` // ID of an earlier restore whose replaced manifests return
+	RollbackOf  string `json:"rollbackOf,omitempty"`  // ID of an earlier restore whose old data returns
 }
 
 type snapshot struct {
@@ -99,7 +100,7 @@ func NewPlan(text []byte) *Plan {
 		Kind: plan.Kind, Members: members, DecisionID: d.ID, ClusterID: d.ClusterID, Member: p.Member, Revision: d.Revision,
 		Snapshot: snapshot{d.Snapshot.Path, d.Snapshot.Size, d.Snapshot.SHA256},
 		Mode:     string(p.Mode), OldData: p.OldData, NewData: p.NewData, OldWAL: p.OldWAL, NewWAL: p.NewWAL, Aside: aside(p, plan.OldDataDir()),
-		Downgrade: d.Downgrade, ManifestsOf: d.ManifestsOf,
+		Downgrade: d.Downgrade, ManifestsOf: d.ManifestsOf, RollbackOf: d.RollbackOf,
 	}
 }
 
@@ -118,7 +119,7 @@ func New(s journal.Summary, busy bool) Run {
 	case r.GoingBack:
 		r.State = "going back"
 	default:
-		r.State = "unfinished"
+		r.State = StateUnfinished
 	}
 	r.Working = busy && !r.Finished()
 	if len(s.Records) > 0 {
@@ -178,7 +179,7 @@ func (r Run) Line() string {
 	if r.Begun != nil {
 		text += ", started " + r.Begun.Format("2006-01-02 15:04:05")
 	}
-	if r.Committed && r.State == "unfinished" {
+	if r.Committed && r.State == StateUnfinished {
 		text += ", committed"
 	}
 	switch {

@@ -124,7 +124,8 @@ func nothingPlanned(ctx context.Context, r restoration, err error) bool {
 	return ctx.Err() != nil || !r.report().asked || errors.Is(err, noderestore.ErrDowngrade)
 }
 
-// confirmRestore checks the plan, shows it, and asks the user. undoes is the run whose old data is restored, or "".
+// confirmRestore checks the plan, shows it, and asks the user. undoes describes the restore whose old data
+// returns, or is "".
 func confirmRestore(ctx context.Context, o *cli.ClusterOptions, r restoration, yes bool, undoes string) error {
 	if err := cmp.Or(r.check(ctx, true), ctx.Err()); err != nil {
 		return err

@@ -19,6 +19,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/olddata"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -129,8 +130,8 @@ func (onHosts) workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run
 	}
 	if errors.Is(err, journal.ErrNoRun) && run == "" {
 		next := "check the status: " + o.Command("status")
-		if found != nil {
-			next += "; to undo the last restore: " + o.Command("rollback "+found.Run+" --to-old-data")
+		if history, err := f.History(ctx); err == nil {
+			next += olddata.UndoHint(f, history)
 		}
 		return ending{}, output.WithHint(err, "%s", next)
 	}

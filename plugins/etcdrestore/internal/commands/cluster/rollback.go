@@ -5,13 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
-	"github.com/etcd-restore/etcd-restore/pkg/journal"
-	"github.com/etcd-restore/etcd-restore/pkg/recovery"
+	"github.com/etcd-restore/etcd-restore/internal/base/runid"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
@@ -33,7 +34,8 @@ RUN is a run ID, by default that of the unfinished restore.
 After its commit point, a restore cannot be rolled back, because clients may
 have read the new data. Use --to-old-data instead. It starts a new restore, with
 all checks, from the old data directories, at a revision above both clusters.
-After a downgrade, it also restores the newer manifests.`,
+After a downgrade, it also restores the newer manifests. You can omit RUN if the
+newest restore is complete or unfinished, and is not a rollback.`,
 		Example: `  kubectl etcd-restore rollback --ssh root@cp1,root@cp2,root@cp3
 
   # The last restore was a mistake
@@ -64,7 +66,7 @@ type RollbackOptions struct {
 // AddFlags adds the flags to fs.
 func (o *RollbackOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ResumeOptions.AddFlags(fs)
-	fs.BoolVar(&o.ToOldData, "to-old-data", false, "restore the old data that a finished RUN left on the nodes (default RUN: the last restore)")
+	fs.BoolVar(&o.ToOldData, "to-old-data", false, "restore the old data that a finished RUN left on the nodes (default RUN: the newest restore)")
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "with --to-old-data: do not ask for confirmation")
 	fs.StringArrayVar(&o.ExcludeNode, "exclude-node", nil, "with --to-old-data: exclude this `NODE` (repeatable)")
 	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "with --to-old-data: `CHECKS` whose errors are only warnings, or all")
@@ -92,28 +94,27 @@ func (o *RollbackOptions) Run(ctx context.Context, args []string) error {
 }
 
 // toOldData restores the data that a finished run has replaced, with a revision above all later ones. It is a new run,
-// with one decision for all nodes. "" is the last restore.
+// with one decision for all nodes. "" is the newest restore.
 func (o *RollbackOptions) toOldData(ctx context.Context, run string) error {
 	f, err := cli.Open(ctx, &o.ClusterOptions)
 	if err != nil {
 		return err
 	}
-	if run == "" {
-		if run, err = targetOf(&o.ClusterOptions).lastRestore(ctx, f); err != nil {
-			return errors.Join(err, f.Close())
-		}
+	run, history, err := o.restoreToUndo(ctx, f, run)
+	if err != nil {
+		return errors.Join(err, f.Close())
 	}
 	request, err := targetOf(&o.ClusterOptions).oldData(ctx, o, f, run)
 	if errors.Is(err, olddata.ErrUncommitted) { // run prints this command before it knows how far it gets
 		defer o.Disconnect(f.Nodes)
-		if err := cli.Confirm(ctx, o.Streams, o.Yes, "Restore "+run+" is not committed. Roll it back?"); err != nil {
+		if err := cli.Confirm(ctx, o.Streams, o.Yes, "Restore "+withAge(history, run)+" is not committed. Roll it back?"); err != nil {
 			return err
 		}
 		return o.workOn(ctx, f, run, rollingBack())
 	}
 	request.Ignore = olddata.OtherChecks(o.IgnorePreflight)
 	use := func(r restoration) error {
-		if err := confirmRestore(ctx, &o.ClusterOptions, r, o.Yes, run); err != nil {
+		if err := confirmRestore(ctx, &o.ClusterOptions, r, o.Yes, withAge(history, run)); err != nil {
 			return err
 		}
 		end, err := r.run(ctx, o, nil)
@@ -135,18 +136,27 @@ func (o *RollbackOptions) toOldData(ctx context.Context, run string) error {
 	return withRestore(ctx, &o.ClusterOptions, request, use)
 }
 
-func (onHosts) lastRestore(ctx context.Context, f *fleet.Fleet) (string, error) {
-	found, _, err := recovery.Find(ctx, f.All, "") // the unfinished run, or else the last complete one
-	if errors.Is(err, journal.ErrNoRun) {
-		if found != nil {
-			return found.Run, nil
-		}
-		return "", f.NoRun(fmt.Errorf("%w: no node has completed a restore", journal.ErrNoRun))
+// restoreToUndo returns the ID of the restore that the user means, and the recorded restores. run is its ID, or "".
+func (o *RollbackOptions) restoreToUndo(ctx context.Context, f *fleet.Fleet, run string) (string, runstate.History, error) {
+	history, err := targetOf(&o.ClusterOptions).history(ctx, f)
+	if err != nil || run != "" {
+		return run, history, err
 	}
-	if err != nil {
-		return "", err
+	run, err = olddata.Newest(ctx, f, history, listFlag("exclude-node", o.ExcludeNode))
+	return run, history, err
+}
+
+// withAge returns the ID of a restore with the time at which it began.
+func withAge(history runstate.History, run string) string {
+	begun := runid.Time(run) // the user may have named a rejoin, or the run of one node
+	if r := history.Find(run); r != nil {
+		begun = r.Begun
 	}
-	return found.Run, nil
+	return fmt.Sprintf("%s of %s (%s ago)", run, dateOf(begun), english.Period(time.Since(begun)))
+}
+
+func (onHosts) history(ctx context.Context, f *fleet.Fleet) (runstate.History, error) {
+	return f.History(ctx)
 }
 
 func (onHosts) oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, run string) (r restore.Request, err error) {
@@ -155,7 +165,7 @@ func (onHosts) oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, 
 		return r, err
 	}
 	plan.Ignore = o.IgnorePreflight
-	r = restore.Request{Choice: topology.Choice{Exclude: o.ExcludeNode}}
+	r = restore.Request{RollbackOf: plan.Found.Run, Choice: topology.Choice{Exclude: o.ExcludeNode}}
 	if plan.ReplacedManifests() {
 		r.ManifestsOf = plan.Found.Run
 	}

@@ -2,11 +2,11 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/internal/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
@@ -98,7 +98,7 @@ func (inSet) workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run s
 }
 
 func (inSet) oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, run string) (restore.Request, error) {
-	r := restore.Request{Snapshot: "etcd-old-data-" + runid.Stamp(time.Now()) + ".db", Abandon: run == f.Set.Record.Run}
+	r := restore.Request{Snapshot: "etcd-old-data-" + runid.Stamp(time.Now()) + ".db", RollbackOf: run, Abandon: run == f.Set.Record.Run}
 	return r, setrestore.SaveOldData(ctx, f, run, r.Snapshot, o.IgnorePreflight)
 }
 
@@ -134,10 +134,6 @@ func (inSet) planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, p
 	return &plannedRejoin{id: plan.ID, clusterID: plan.ClusterID, report: setRejoinPlan{plan}, question: "Delete the pod " + pod + " and let it rejoin?", run: run}, nil
 }
 
-func (o inSet) lastRestore(_ context.Context, f *fleet.Fleet) (string, error) {
-	last, err := setrestore.Journal(f.Set, "")
-	if err == nil && last.Decision == nil {
-		return "", fmt.Errorf("%w: the last operation on %s was a rejoin, so name the restore", journal.ErrNoRun, f.Set)
-	}
-	return last.Name, err
+func (inSet) history(ctx context.Context, f *fleet.Fleet) (runstate.History, error) {
+	return setrestore.History(ctx, f)
 }

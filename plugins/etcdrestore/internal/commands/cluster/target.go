@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -22,8 +23,7 @@ type target interface {
 	proceed(ctx context.Context, o *ResumeOptions, run string, d direction) error
 	// workOn is like proceed, but uses existing connections, and returns the result.
 	workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run string, d direction) (ending, error)
-	// lastRestore returns the ID of the newest restore that may have replaced data.
-	lastRestore(context.Context, *fleet.Fleet) (string, error)
+	history(context.Context, *fleet.Fleet) (runstate.History, error)
 	// oldData saves the data that a run has replaced, and returns the request that restores it.
 	oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, run string) (restore.Request, error)
 	planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, name string) (*plannedRejoin, error)

@@ -87,6 +87,7 @@ type NodePlanOptions struct {
 	uploaded    bool   // a workstation has sent the snapshot for this run, so it was hashed on arrival
 	decidedHere bool   // this process makes the decision, for which it hashes the snapshot
 	manifestsOf string // ID of a restore whose replaced manifests return
+	rollbackOf  string // ID of the restore whose old data is the snapshot
 	given       func(flag string) bool
 }
 
@@ -291,11 +292,16 @@ func (o *NodePlanOptions) make(ctx context.Context, facts *node.Facts) (*noderes
 	if err := o.needsEtcd(facts, "plan "+output.Quote(o.Source)); err != nil {
 		return nil, err
 	}
-	return noderestore.Make(ctx, facts, noderestore.Request{
+	plan, err := noderestore.Make(ctx, facts, noderestore.Request{
 		Snapshot: o.Source, SkipHashCheck: o.SkipHashCheck,
 		Members: o.Members, Destroyed: o.Destroyed,
 		Mode: noderestore.Mode(o.Mode), Downgrade: o.Downgrade, ManifestsOf: o.manifestsOf, Now: time.Now(),
 	})
+	if err != nil {
+		return nil, err
+	}
+	plan.Decision.RollbackOf = o.rollbackOf
+	return plan, nil
 }
 
 // maxPlan is the maximum size of a plan file. No plan is that large. A longer one on standard input is cut off, and is

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/internal/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
@@ -87,7 +88,7 @@ func (o *NodeOptions) open(args []string) (*journal.Folder, *journal.Run, error)
 		err = output.WithHint(err, "repair it by hand: the original manifests are in the subdirectory \"kept\" of the restore record, and the disabled ones are in /etc/kubernetes/etcd-restore; then move the record out of %s", o.StateDir)
 	case errors.Is(err, journal.ErrNoRun):
 		next := "list them: " + o.Program + " node runs"
-		if last := lastComplete(folder.Path); last != "" {
+		if last := o.toUndo(); last != "" {
 			next += "; to restore the old data of the last one: " + o.Program + " node rollback " + last + " --to-old-data"
 		}
 		err = output.WithHint(err, "%s", next)
@@ -99,13 +100,21 @@ func (o *NodeOptions) open(args []string) (*journal.Folder, *journal.Run, error)
 	return folder, run, nil
 }
 
-// lastComplete returns the name of the last completed restore that left old data on this host, or "".
-func lastComplete(path string) (name string) {
-	runs, _ := journal.List(path) // the caller has handled this error
-	for _, r := range runs {
-		if plan, err := noderestore.Decode(r.Plan); err == nil && plan.Node.OldData != "" && r.State.Outcome == journal.Complete {
-			name = r.Name
-		}
+// toUndo returns the name of the newest restore if it has left old data on this host, and is not a rollback. Otherwise it
+// returns "".
+func (o *NodeOptions) toUndo() string {
+	summaries, _ := o.runs() // the caller has handled this error
+	var runs []runstate.Run
+	for _, s := range summaries {
+		runs = append(runs, runstate.New(s, false))
 	}
-	return name
+
+	restore, err := runstate.NewHistory(runs).ToUndo()
+	if err != nil || !restore.HasOldData {
+		return ""
+	}
+	if run := runstate.Find(runs, restore.ID); run.OldData != "" {
+		return run.Name
+	}
+	return ""
 }

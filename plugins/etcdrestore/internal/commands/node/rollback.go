@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
@@ -122,8 +123,8 @@ func (o *NodeRollbackOptions) giveUp(args []string) error {
 	return noderestore.Abandon(run, o.options(steps, o.Work))
 }
 
-// saveOldData makes a snapshot of the data that a run has replaced, and sets o.Source. If the run is unfinished, it is
-// abandoned, but only after the old data has proved usable.
+// saveOldData makes a snapshot of the data that a run has replaced, and sets o.Source and o.rollbackOf. If the run is
+// unfinished, it is abandoned, but only after the old data has proved usable.
 func (o *NodeRollbackOptions) saveOldData(ctx context.Context, name string) (noderestore.OldData, error) {
 	folder, run, err := o.open([]string{name})
 	if err != nil {
@@ -135,6 +136,8 @@ func (o *NodeRollbackOptions) saveOldData(ctx context.Context, name string) (nod
 	if err != nil {
 		return old, err
 	}
+	o.rollbackOf = runstate.NewPlan(run.Plan()).DecisionID // OldDataOf has decoded the plan
+
 	reporter := o.Reporter(o.Streams)
 	o.Source, err = old.Snapshot(ctx, reporter)
 	reporter.Finish()

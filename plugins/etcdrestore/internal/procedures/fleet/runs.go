@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
 )
@@ -26,6 +27,16 @@ func (n *Nodes) LastRestore(ctx context.Context) (string, error) {
 		return "", n.NoRun(fmt.Errorf("%w: no node knows of a restore", journal.ErrNoRun), errs...)
 	}
 	return last, ctx.Err()
+}
+
+// History returns the restores that the nodes have recorded. It returns an error if a connected node does not answer.
+func (n *Nodes) History(ctx context.Context) (runstate.History, error) {
+	answers, errs := nodeapi.All(ctx, n.All, nodeapi.Client.Runs)
+	var lists [][]runstate.Run
+	for _, a := range answers {
+		lists = append(lists, a.Items)
+	}
+	return runstate.NewHistory(lists...), errors.Join(errs...)
 }
 
 // NoRun returns the error if no node has reported a run. That is none, which is a journal.ErrNoRun, only if all nodes

@@ -38,6 +38,7 @@ type Request struct {
 	SkipHashCheck bool
 	Downgrade     bool
 	ManifestsOf   string   // ID of an earlier restore; the manifests that it has replaced return
+	RollbackOf    string   // ID of the restore whose old data is the snapshot; "" for other snapshots
 	Mode          string   // --data-dir-mode; "" is the default
 	Ignore        []string // preflight checks whose errors become warnings
 	Estimate      bool     // the plan gets the time for the transfers, which a run does not wait for
@@ -91,6 +92,7 @@ func NewPlan(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r Request
 		if p.Plan, err = recovery.Make(ctx, input); err != nil {
 			return p, err
 		}
+		p.Decision.RollbackOf = r.RollbackOf
 		return p, p.compareMembers(ctx, f)
 	}
 	err = r.Stored.CheckUnchanged(input)

@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/nodeprune"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
@@ -42,6 +43,25 @@ func listKept(ctx context.Context, f *fleet.Fleet, runs ...string) (all []kept, 
 		errs = append(errs, n.Err)
 	}
 	return all, errors.Join(errs...)
+}
+
+// History returns the last restore, and the other restores whose old data is on the PVCs. The results of those are not
+// known, because their journals are gone.
+func History(ctx context.Context, f *fleet.Fleet) (history runstate.History, _ error) {
+	if last, known := f.Set.Record.LastRestore(); known {
+		history = history.With(last)
+	}
+
+	all, err := listKept(ctx, f)
+	copies := map[string]int{}
+	for _, k := range all {
+		copies[k.Run]++
+		isRestore := copies[k.Run] > len(f.Set.Members)/2 // a rejoin only leaves old data on one PVC
+		if isRestore && history.Find(k.Run) == nil {
+			history = history.With(runstate.Restore{ID: k.Run, Begun: runid.Time(k.Run), HasOldData: true})
+		}
+	}
+	return history, err
 }
 
 // SaveOldData saves the data that a run has replaced into a new file, from the member whose log reaches furthest.
@@ -98,15 +118,15 @@ func Prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeap
 	case v.Voters == 0 || v.Serving < v.Quorum:
 		keep = "no quorum is known to serve the newer data"
 	}
-	newest := ""
+	newest := map[transport.Node]string{} // by pod, because the rejoin of one pod must not end the rollback of a restore
 	for _, k := range all {
-		newest = max(newest, k.Run) // an ID begins with its time
+		newest[k.pod] = max(newest[k.pod], k.Run) // an ID begins with its time
 	}
 	pruned := &nodeapi.Pruned{DryRun: !r.Yes, Items: []nodeapi.PruneItem{}}
 	errs := []error{unasked}
 	for _, k := range all {
 		item := nodeapi.PruneItem{Node: k.pod.Name(), Item: nodeprune.Item{Kind: nodeprune.Data, Run: k.Run, Path: k.Path, Size: k.Size}}
-		item.Keep = cmp.Or(keep, rules.KeepNewest(k.Run, k.Run == newest, len(r.Runs) > 0))
+		item.Keep = cmp.Or(keep, rules.KeepNewest(k.Run, k.Run == newest[k.pod], len(r.Runs) > 0))
 		if r.Yes && item.Keep == "" {
 			err := nodeapi.On(k.pod).ChangeVolume(ctx, nodeapi.VolumeRequest{Action: nodeapi.PruneVolume, Run: k.Run})
 			item.Removed = err == nil

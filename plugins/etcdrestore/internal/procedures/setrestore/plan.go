@@ -111,6 +111,7 @@ func NewRestore(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r rest
 		return nil, err
 	}
 	made.Kind = KindRestore
+	made.Decision.RollbackOf = r.RollbackOf
 	made.Estimates.SpaceBytes -= made.Decision.Snapshot.Size // the snapshot is not sent to the claim
 	made.Estimates.DowntimeSeconds += f.Set.ReadyDelay().Seconds()
 	p.Plan = &Plan{Plan: *made}

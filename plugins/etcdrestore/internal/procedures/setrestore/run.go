@@ -17,6 +17,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/olddata"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/statefulset"
 )
 
@@ -169,8 +170,9 @@ func (d *driver) refuseOther(id string) error {
 		return hint.New(fmt.Errorf("%w: %s has no unfinished restore or rejoin %s", journal.ErrNoRun, d.Set, id), "%s", status)
 	case r.Unfinished():
 		return nil
-	case r.Journal.State().Outcome == journal.Complete && kindOf(r.Plan) == KindRestore:
-		status += "; to undo the last restore: " + d.Command("rollback "+r.Run+" --to-old-data")
+	}
+	if last, known := r.LastRestore(); known {
+		status += olddata.UndoHint(d, runstate.History{last})
 	}
 	return hint.New(fmt.Errorf("%w: %s is %s", noderestore.ErrFinished, d.record.Run, d.record.Journal.State().Outcome), "%s", status)
 }

@@ -1,6 +1,7 @@
 package statefulset
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -18,6 +19,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 )
 
@@ -33,8 +35,9 @@ type Record struct {
 	// OnRecord is called after each new record of the journal. It may be nil.
 	OnRecord func(journal.Record)
 
-	set  *Set
-	kind string // of the plan
+	set         *Set
+	kind        string // of the plan
+	lastRestore string // value of keyRestore; "" if there is none
 
 	mu     sync.Mutex
 	object *corev1.ConfigMap // nil if it does not exist
@@ -49,7 +52,8 @@ const (
 	keyRun     = "run"
 	keyPlan    = "plan.json"
 	keyJournal = "journal.jsonl"
-	keyStep    = "step" // the last step and its event, for people
+	keyStep    = "step"              // the last step and its event, for people
+	keyRestore = "last-restore.json" // a runstate.Restore, which a rejoin has replaced in the other keys
 	keyHolder  = "holder"
 	keyRenewed = "renewed"
 )
@@ -68,6 +72,7 @@ func (s *Set) readRecord(ctx context.Context) (*Record, error) {
 	if r.object, err = r.get(ctx); err != nil || r.object == nil {
 		return r, err
 	}
+	r.lastRestore = r.object.Data[keyRestore]
 	if err := r.open(r.object.Data[keyRun], []byte(r.object.Data[keyPlan]), r.object.Data[keyJournal]); err != nil {
 		return nil, hint.New(fmt.Errorf("the ConfigMap %s: %w", s.recordName(), err),
 			"see what it contains, and delete it if no restore or rejoin is unfinished: %s", s.Kubectl("get configmap %s -o yaml", s.recordName()))
@@ -184,11 +189,45 @@ func (r *Record) taken() error {
 }
 
 // Begin replaces the last run by a new one. plan has a field statefulSet with the Facts.
-func (r *Record) Begin(run string, plan []byte) error { return r.open(run, plan, "") }
+func (r *Record) Begin(run string, plan []byte) error {
+	if last, known := r.LastRestore(); known {
+		text, err := json.Marshal(last)
+		if err != nil {
+			return err
+		}
+		r.lastRestore = string(text)
+	}
+	return r.open(run, plan, "")
+}
+
+// LastRestore returns the last restore. It is not known after a rejoin by an earlier version.
+func (r *Record) LastRestore() (last runstate.Restore, known bool) {
+	if r.Journal == nil {
+		return last, false
+	}
+	if r.kind == KindRejoin {
+		err := json.Unmarshal([]byte(r.lastRestore), &last)
+		return last, err == nil
+	}
+
+	var plan struct{ Decision noderestore.Decision }
+	if err := json.Unmarshal(r.Plan, &plan); err != nil {
+		return last, false
+	}
+	state := r.Journal.State()
+	return runstate.Restore{
+		ID: r.Run, Begun: state.Begun, State: cmp.Or(string(state.Outcome), runstate.StateUnfinished), HasOldData: state.Committed,
+		ClusterID: plan.Decision.ClusterID, Revision: plan.Decision.Revision, RollbackOf: plan.Decision.RollbackOf,
+	}, true
+}
 
 // add appends a line to the journal.
 func (r *Record) add(record journal.Record, line []byte) error {
 	data := map[string]string{keyRun: r.Run, keyPlan: string(r.Plan), keyStep: string(record.Event) + " " + record.Step + string(record.Outcome)}
+	data[keyRestore] = ""
+	if r.kind == KindRejoin {
+		data[keyRestore] = r.lastRestore
+	}
 	r.mu.Lock()
 	locked := r.holder != ""
 	if record.Event != journal.Created {
