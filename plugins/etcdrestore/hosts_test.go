@@ -41,6 +41,11 @@ func TestRecall(t *testing.T) {
 	}
 	hosts("--kubeconfig", prod, "--ssh", "root@cp1,root@cp2", "--ssh-config", "/prod", "--ssh-sudo")
 	hosts("--ssh", "root@lonely", "--kubeconfig", os.DevNull)
+	empty := filepath.Join(t.TempDir(), "empty.conf")
+	kit.Must(t, os.WriteFile(empty, nil, 0o600))
+	if code := Run(t.Context(), cli.Streams{Out: &out, ErrOut: &out}, []string{"hosts", "--ssh", "cp9", "--kubeconfig", empty}); code != 2 {
+		t.Errorf("hosts for an empty kubeconfig: exit code %d: %s", code, &out)
+	}
 	for name, tc := range map[string]struct {
 		env, args       string
 		all, way, shown string
@@ -50,6 +55,8 @@ func TestRecall(t *testing.T) {
 		"same name":      {"", "--kubeconfig " + stranger, "", "", ""},
 		"typing error":   {"", "--context typo --kubeconfig " + prod, "", "", ""},
 		"no kubeconfig":  {"", "--kubeconfig /dev/null", " --ssh root@lonely", "", "using --ssh root@lonely, from " + file},
+		"empty file":     {"", "--kubeconfig " + empty, "", "", ""},
+		"unset variable": {"", "--context=", "", "", ""},
 		"a flag":         {"", "--ssh cp9 --kubeconfig " + prod, " --ssh cp9 --ssh-config /prod --ssh-sudo", " --ssh cp9", "using --ssh-config /prod --ssh-sudo, from " + file},
 		"not the hosts":  {"", "--local --kubeconfig " + prod, " --local", " --local", ""},
 		"a variable":     {"cp7 cp8", "--kubeconfig " + prod, " --ssh cp7,cp8 --ssh-config /prod --ssh-sudo", "", "using --ssh cp7,cp8, from $ETCD_RESTORE_SSH\nusing --ssh-config /prod --ssh-sudo, from " + file},

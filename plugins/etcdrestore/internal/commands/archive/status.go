@@ -71,7 +71,7 @@ func (onHosts) status(ctx context.Context, o *ArchiveStatusOptions) (*archiveSta
 	}
 	archive := archiveOf(plane)
 	if archive == nil {
-		return nil, o.noArchiver(plane)
+		return nil, cmp.Or(fleet.Unasked(nodes.Nodes), o.noArchiver(plane)) // another node may have an archiver
 	}
 	archive.JobsUnknown = "the archivers are not pods, and systemd timers are not checked"
 	if slices.ContainsFunc(archive.Nodes, func(n archivers.Archiver) bool { return n.Pod }) {

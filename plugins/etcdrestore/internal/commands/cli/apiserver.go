@@ -41,7 +41,7 @@ var errNoKubeconfig = errors.New("no kubeconfig names one")
 func (o *ClusterOptions) RESTConfig() (*rest.Config, error) {
 	config, err := o.ToRESTConfig()
 	if clientcmd.IsEmptyConfig(err) {
-		return nil, noKubeconfig()
+		return nil, o.noKubeconfig()
 	}
 	if err != nil {
 		return nil, o.wrongKubeconfig(err)
@@ -50,7 +50,7 @@ func (o *ClusterOptions) RESTConfig() (*rest.Config, error) {
 	named := func() bool { return raw.CurrentContext != "" || *o.Context != "" || *o.ClusterName != "" }
 	chosen := len(raw.Clusters) > 0 && named()
 	if inPod := config.BearerTokenFile != ""; err == nil && !chosen && !inPod && *o.APIServer == "" {
-		return nil, noKubeconfig()
+		return nil, o.noKubeconfig()
 	}
 	config = o.link.Bridged(config)
 	if node := o.detour.node(); node != nil {
@@ -78,13 +78,31 @@ func (o *ClusterOptions) wrongKubeconfig(err error) error {
 	return exitcode.Usage(output.WithHint(fmt.Errorf("%w: %w", ErrKubeconfig, err), "%s", next))
 }
 
-// noKubeconfig returns an error that names the missing files in $KUBECONFIG.
-func noKubeconfig() error {
+// namedKubeconfig returns the value of --kubeconfig, or else of $KUBECONFIG.
+func (o *Options) namedKubeconfig() string {
+	return cmp.Or(*o.KubeConfig, os.Getenv(clientcmd.RecommendedConfigPathEnvVar))
+}
+
+// namesCluster reports whether the user has selected a cluster, even if that selection is empty or unusable.
+func (o *Options) namesCluster() bool {
+	return o.typedCluster() || o.namedKubeconfig() != ""
+}
+
+// typedCluster reports whether the command line has a flag that selects a cluster. Its value may be an unset variable.
+func (o *Options) typedCluster() bool {
+	return o.given != nil && slices.ContainsFunc([]string{"kubeconfig", "context", "cluster", "server", "user"}, o.given)
+}
+
+// noKubeconfig returns an error that names the user's kubeconfig, or the missing files in $KUBECONFIG.
+func (o *Options) noKubeconfig() error {
 	var missing []string
 	for _, path := range filepath.SplitList(os.Getenv(clientcmd.RecommendedConfigPathEnvVar)) {
 		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 			missing = append(missing, path)
 		}
+	}
+	if named := o.namedKubeconfig(); len(missing) == 0 && named != "" && named != os.DevNull {
+		return fmt.Errorf("%w: %s is empty, or has no current context", errNoKubeconfig, named)
 	}
 	if len(missing) == 0 {
 		return errNoKubeconfig

@@ -103,6 +103,9 @@ func (o *ClusterOptions) Connect(ctx context.Context) (*fleet.Nodes, error) {
 		return nil, err
 	}
 	nodes.HeadStart = headStart
+	if o.assumedLocal && len(o.SSH) == 0 {
+		o.watchUnasked(ctx, nodes)
+	}
 	return nodes, err
 }
 

@@ -72,7 +72,7 @@ func OpenAny(ctx context.Context, o *ClusterOptions) (*fleet.Fleet, error) {
 func Fleet(o *ClusterOptions, nodes *fleet.Nodes) *fleet.Fleet {
 	output.Publish(o.Streams.ErrOut, o.SSH)
 	publish := func(plane *topology.ControlPlane) { output.Publish(o.Streams.ErrOut, plane) }
-	return &fleet.Fleet{Nodes: nodes, Workstation: workstation{o}, OnSurvey: publish, AskThrough: o.askThrough}
+	return &fleet.Fleet{Nodes: nodes, Workstation: workstation{o}, StoredIn: o.storedIn(), OnSurvey: publish, AskThrough: o.askThrough}
 }
 
 // workstation implements fleet.Workstation.

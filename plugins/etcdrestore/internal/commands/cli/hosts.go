@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -121,6 +122,17 @@ func (o *Options) Recall(flags *pflag.FlagSet) error {
 		}
 	})
 	return err
+}
+
+// storedIn returns the file or the $VARIABLE that has selected the nodes, if they are meant to be those of the kubeconfig.
+// A variable applies to all clusters, so it only has to agree with a cluster on the command line.
+func (o *Options) storedIn() string {
+	source := cmp.Or(o.remembered["ssh"], o.remembered["local"])
+	isVariable := source == "$"+variable("ssh") || source == "$"+variable("local")
+	if isVariable && !o.typedCluster() {
+		return ""
+	}
+	return source
 }
 
 // TellRemembered prints the flags that the user did not type, unless the output is for a script.

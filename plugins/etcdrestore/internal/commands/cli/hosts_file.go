@@ -59,15 +59,29 @@ func (id ClusterID) String() string {
 	return "context " + id.Context
 }
 
-// ClusterID returns the cluster in the flags or the environment. If the kubeconfig is invalid, the
+// CheckCluster returns an error if the kubeconfig is invalid, or if the user has named one that selects no cluster.
+// /dev/null stands for the use without a kubeconfig.
+func CheckCluster(o *Options) error {
+	_, err := (&ClusterOptions{Options: o}).RESTConfig()
+	if !errors.Is(err, errNoKubeconfig) {
+		return err
+	}
+	if !o.namesCluster() || o.namedKubeconfig() == os.DevNull {
+		return nil
+	}
+	return exitcode.Usage(output.WithHint(fmt.Errorf("no API server is known: %w", err),
+		"select the cluster with --kubeconfig FILE or --context NAME; or for hosts without a kubeconfig: --kubeconfig %s", os.DevNull))
+}
+
+// ClusterID returns the cluster in the flags or the environment. If CheckCluster fails, the
 // result matches no entry of the hosts file.
 func (o *Options) ClusterID() ClusterID {
+	if CheckCluster(o) != nil {
+		return ClusterID{Authority: "unknown"}
+	}
 	config, err := (&ClusterOptions{Options: o}).RESTConfig()
 	if err != nil {
-		if errors.Is(err, errNoKubeconfig) {
-			return ClusterID{}
-		}
-		return ClusterID{Authority: "unknown"}
+		return ClusterID{}
 	}
 	id := ClusterID{Context: *o.Context, Authority: config.Host}
 	if raw, err := o.ToRawKubeConfigLoader().RawConfig(); err == nil && id.Context == "" {

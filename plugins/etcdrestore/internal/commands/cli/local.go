@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/util/cert"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
 )
@@ -54,7 +55,26 @@ func (m Machine) AssumeLocal(cmd *cobra.Command, streams Streams, opts *Options)
 		o.Note("using --local: this is a control-plane node, and " + why)
 		o.Note("if you add --ssh for other nodes, add --local, too") // hints only say "add --ssh", which ends the assumption
 	}
+	opts.assumedLocal = true
 	return cmd.Flags().Set("local", "true")
+}
+
+// listsClusters reports whether the kubeconfig has clusters. Without a current context, the user may mean any of them.
+func (o *Options) listsClusters() bool {
+	raw, err := o.ToRawKubeConfigLoader().RawConfig()
+	return err != nil || len(raw.Clusters) > 0
+}
+
+// watchUnasked lets commands find the nodes that an assumed --local leaves out. nodes only has this machine.
+func (o *ClusterOptions) watchUnasked(ctx context.Context, nodes *fleet.Nodes) {
+	again := func(hosts ...string) string {
+		var logins []string
+		for _, host := range hosts {
+			logins = append(logins, "root@"+host)
+		}
+		return o.Program + hint.TargetOf(ctx).Line + " --local" + OverSSH(logins...)
+	}
+	fleet.AssumeLocal(ctx, nodes, again)
 }
 
 // lacksNodeFlags reports whether a command connects to nodes, and no typed or stored flag says how.
@@ -82,7 +102,7 @@ func (m Machine) has(file string) bool {
 // whyLocal returns the reason to assume --local, or "" if the user may mean another cluster, or its API server may work.
 func (m Machine) whyLocal(ctx context.Context, o *ClusterOptions) string {
 	config, err := o.RESTConfig()
-	if errors.Is(err, errNoKubeconfig) {
+	if errors.Is(err, errNoKubeconfig) && !o.namesCluster() && !o.listsClusters() {
 		return "there is no kubeconfig"
 	}
 	if err == nil && m.belongsTo(config) && isDown(ctx, config) {

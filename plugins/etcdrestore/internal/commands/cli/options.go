@@ -37,13 +37,15 @@ type Options struct {
 
 	Program string // name of this program for the user, see ProgramName
 
-	phases     map[string]bool   // that were printed; nil without BeBrief
-	remembered map[string]string // flags that the user did not type, and their sources, see Recall
-	connected  *ClusterOptions   // with which the command has connected to nodes; nil if it has not
-	detour     *detour           // nil if the command always connects directly
-	link       *apilink.Link     // to the API server; nil if no request is repeated
+	given      func(flag string) bool // reports whether a flag is set; nil before AddFlags
+	phases     map[string]bool        // that were printed; nil without BeBrief
+	remembered map[string]string      // flags that the user did not type, and their sources, see Recall
+	connected  *ClusterOptions        // with which the command has connected to nodes; nil if it has not
+	detour     *detour                // nil if the command always connects directly
+	link       *apilink.Link          // to the API server; nil if no request is repeated
 
 	controlPlaneNode *Machine // this machine, if the command could use --local
+	assumedLocal     bool     // the user has not set --local
 	podsFailed       bool     // no helper pod could be started
 
 	Execute func(ctx context.Context, streams Streams, args []string) int // runs another command line
@@ -74,6 +76,7 @@ func ProgramName() string {
 // AddFlags adds kubectl's flags, --output and --progress.
 func (o *Options) AddFlags(fs *pflag.FlagSet) {
 	o.ConfigFlags.AddFlags(fs)
+	o.given = fs.Changed
 	fs.VarP(&o.Format, "output", "o", "output format: json or yaml (default: human-readable text)")
 	o.Archives.AddFlags(fs)
 	fs.Var(&o.Progress, "progress", "progress on stderr: auto, bar, plain, json or none")

@@ -109,7 +109,7 @@ func (o *HostsOptions) Run(context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := o.RESTConfig(); errors.Is(err, cli.ErrKubeconfig) {
+	if err := cli.CheckCluster(o.Options); err != nil {
 		return err // the hosts would be stored for no cluster
 	}
 	report := hostsReport{TypeMeta: cli.Kind("Hosts"), ClusterID: o.ClusterID(), File: file.Path, Flags: []cli.NodeFlag{}, program: o.Program, way: o.Connection()}

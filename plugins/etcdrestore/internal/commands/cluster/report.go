@@ -175,6 +175,9 @@ func (r *restoreReport) ask(ctx context.Context, nodes *fleet.Nodes) error {
 	for _, f := range nodes.Failed {
 		r.Silent = append(r.Silent, fleet.OnNode(f.Name, f.Err).Error())
 	}
+	if err := fleet.Unasked(nodes); err != nil {
+		r.Silent = append(r.Silent, "other nodes: "+err.Error())
+	}
 	if len(r.Nodes) == 0 {
 		return nodes.NoRun(errors.Join(errs...), errs...)
 	}

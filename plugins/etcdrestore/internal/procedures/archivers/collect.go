@@ -33,6 +33,9 @@ func CollectPKI(ctx context.Context, f *fleet.Fleet, plane *topology.ControlPlan
 	for _, n := range f.Failed {
 		f.Say("warning: %s cannot be reached, and its files are not stored: %v", n.Name, n.Err)
 	}
+	if err := fleet.Unasked(f.Nodes); err != nil {
+		f.Say("warning: the files of other nodes are not stored: %v", err)
+	}
 	var all bytes.Buffer
 	out := tar.NewWriter(&all)
 	for i, n := range f.All {

@@ -109,7 +109,7 @@ func (n *Nodes) Clean(ctx context.Context, removePods func() ([]helperpod.Swept,
 			errs = append(errs, node.err)
 		}
 	}
-	return c, errors.Join(errs...)
+	return c, errors.Join(append(errs, Unasked(n))...)
 }
 
 // checkTries is how often a node is asked whether it is in use, with checkInterval in between. A command or a job that

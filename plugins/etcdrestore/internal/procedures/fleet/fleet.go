@@ -22,6 +22,10 @@ type Fleet struct {
 	*Nodes
 	Workstation
 
+	// StoredIn is the file or the $VARIABLE that has selected the nodes for the user's kubeconfig, or "". The first survey
+	// checks that both belong to one cluster.
+	StoredIn string
+
 	OnSurvey func(*topology.ControlPlane) // receives the result of each survey; may be nil
 	// AskThrough asks the API server through one of the nodes, after AskKubernetes has failed with direct. It may be nil.
 	AskThrough func(ctx context.Context, nodes []transport.Node, direct error) (*topology.Kubernetes, error)

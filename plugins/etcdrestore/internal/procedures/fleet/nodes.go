@@ -27,6 +27,8 @@ type Nodes struct {
 
 	HeadStart *HeadStart // requests for the next survey; may be nil
 
+	findUnasked func() error // implements Unasked; nil unless --local was assumed
+
 	releases []func() // end the protection of the files on the nodes, see Hold
 }
 

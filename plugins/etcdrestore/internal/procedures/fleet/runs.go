@@ -30,8 +30,8 @@ func (n *Nodes) LastRestore(ctx context.Context) (string, error) {
 }
 
 // History returns the restores that the nodes have recorded. It returns an error if a connected node does not answer.
-func (n *Nodes) History(ctx context.Context) (runstate.History, error) {
-	answers, errs := nodeapi.All(ctx, n.All, nodeapi.Client.Runs)
+func (f *Fleet) History(ctx context.Context) (runstate.History, error) {
+	answers, errs := nodeapi.All(ctx, f.All, nodeapi.Client.Runs)
 	var lists [][]runstate.Run
 	for _, a := range answers {
 		lists = append(lists, a.Items)
@@ -45,6 +45,9 @@ func (n *Nodes) NoRun(none error, answers ...error) error {
 	unknown := slices.DeleteFunc(slices.Clone(answers), func(err error) bool { return err == nil || errors.Is(err, journal.ErrNoRun) })
 	for _, f := range n.Failed {
 		unknown = append(unknown, OnNode(f.Name, f.Err))
+	}
+	if err := Unasked(n); err != nil {
+		unknown = append(unknown, err)
 	}
 	if len(unknown) == 0 {
 		return none

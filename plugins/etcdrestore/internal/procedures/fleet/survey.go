@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/promptclock"
 	"github.com/etcd-restore/etcd-restore/internal/kube/snapshottime"
@@ -64,6 +65,11 @@ func (f *Fleet) survey(ctx context.Context, requests *HeadStart, r SurveyRequest
 	if err != nil {
 		return nil, err
 	}
+	if !r.OnlyShown {
+		if err := f.checkStored(in); err != nil {
+			return nil, err
+		}
+	}
 	plane, err := topology.New(in, r.Choice)
 	if err == nil && f.OnSurvey != nil {
 		f.OnSurvey(plane)
@@ -79,6 +85,46 @@ func (f *Fleet) survey(ctx context.Context, requests *HeadStart, r SurveyRequest
 		return plane, nil
 	}
 	return topology.New(in, r.Choice)
+}
+
+// checkStored returns an error if the nodes in StoredIn provably belong to another cluster than the user's API server.
+// Clusters can share the name of their context and their CA. It only checks once, because a restore can change the proof.
+func (f *Fleet) checkStored(in topology.Input) error {
+	source := f.StoredIn
+	f.StoredIn = ""
+	if source == "" || in.Kubernetes == nil || in.Kubernetes.System == "" {
+		return nil
+	}
+
+	var others []string
+	for _, a := range in.Answers {
+		if a.Report == nil || a.Report.System == "" {
+			continue
+		}
+		if a.Report.System == in.Kubernetes.System {
+			return nil
+		}
+		others = append(others, a.Host)
+	}
+	if len(others) == 0 {
+		return nil
+	}
+	err := fmt.Errorf("%.0w%s names %s, but the API server %s belongs to another cluster", topology.ErrDisagree, source, english.List(others), in.Kubernetes.Server)
+	return hint.New(err, "correct %s, or name the nodes that you mean with --ssh or --local", source)
+}
+
+// CheckStored is the check of the first survey, for a command that changes the nodes without one.
+func (f *Fleet) CheckStored(ctx context.Context) error {
+	if f.StoredIn == "" {
+		return nil
+	}
+	requests := NewHeadStart(ctx, f, Timeout)
+	defer requests.Stop()
+	in, err := f.collect(ctx, requests, SurveyRequest{OnlyShown: true}) // the caller reports nodes that do not answer
+	if err != nil {
+		return err
+	}
+	return f.checkStored(in)
 }
 
 // committed asks the leader again for its last committed entry, if a voter seems to be ahead of it. That voter may only have

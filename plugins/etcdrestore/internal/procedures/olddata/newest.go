@@ -17,6 +17,10 @@ import (
 // Newest returns the ID of the restore that rollback --to-old-data undoes if the user names none. If that would be a guess,
 // it returns an error with the commands for the last restores. flags follow each of them, and begin with a space.
 func Newest(ctx context.Context, f *fleet.Fleet, history runstate.History, flags string) (string, error) {
+	if err := fleet.Unasked(f.Nodes); err != nil { // they may have a newer restore
+		return "", err
+	}
+
 	r, why := history.ToUndo()
 	if len(history) == 0 {
 		return "", f.NoRun(fmt.Errorf("%w: %w", journal.ErrNoRun, why))

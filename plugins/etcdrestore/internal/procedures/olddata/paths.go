@@ -11,6 +11,11 @@ import (
 // FixPaths lists the changes that keep etcd from starting with old data. With yes, it makes them. If only some nodes
 // fail, it returns the changes on the other nodes, and an error.
 func FixPaths(ctx context.Context, f *fleet.Fleet, yes bool) (*nodeapi.FixedPaths, error) {
+	if yes {
+		if err := f.CheckStored(ctx); err != nil {
+			return nil, err
+		}
+	}
 	answers, errs := nodeapi.All(ctx, f.All, func(c nodeapi.Client, ctx context.Context) (nodeapi.FixedPaths, error) {
 		return c.FixPaths(ctx, yes)
 	})

@@ -18,6 +18,14 @@ import (
 // Prune lists or removes the files that finished runs have kept. It is not an error if only some nodes know a run. If only
 // some nodes fail, it returns the result of the other nodes, and an error.
 func Prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeapi.Pruned, error) {
+	if r.Yes {
+		if err := f.CheckStored(ctx); err != nil {
+			return nil, err
+		}
+		if err := fleet.Unasked(f.Nodes); err != nil { // they may not have finished a run
+			return nil, fmt.Errorf("nothing was removed: %w", err)
+		}
+	}
 	if r.Yes && len(r.Runs) > 0 {
 		if err := refuseUnfinished(ctx, f, r.Runs); err != nil {
 			return nil, err
@@ -45,6 +53,9 @@ func Prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeap
 	if !slices.Contains(errs, nil) {
 		return nil, cmp.Or(errors.Join(failed...), errors.Join(unknown...)) // a node that has failed may know the run
 	}
+	if len(failed) > 0 && len(all.Items) == 0 { // it is not known that no old data is kept
+		return nil, errors.Join(failed...)
+	}
 	return all, errors.Join(failed...)
 }
 
@@ -52,6 +63,9 @@ func Prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeap
 func unreached(nodes *fleet.Nodes) (errs []error) {
 	for _, n := range nodes.Failed {
 		errs = append(errs, fleet.OnNode(n.Name, n.Err))
+	}
+	if err := fleet.Unasked(nodes); err != nil {
+		errs = append(errs, err)
 	}
 	return errs
 }
