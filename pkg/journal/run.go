@@ -106,6 +106,10 @@ func readContent(text []byte, plan func() ([]byte, error)) (c content, err error
 	return c, nil
 }
 
+// reservedSize is the disk space in bytes that a journal gets in advance. A rollback records each step first, and the run
+// may have failed because it has filled the disk. A usual journal has 5 KB. A longer one than this needs free space.
+const reservedSize = 64 << 10
+
 func (f *Folder) open(name string) (*Run, error) {
 	r := &Run{Name: name, folder: f}
 	if _, err := os.Lstat(r.Dir()); errors.Is(err, fs.ErrNotExist) {
@@ -117,6 +121,9 @@ func (f *Folder) open(name string) (*Run, error) {
 	}
 	if r.log, err = f.fs.Append(filepath.Join(r.Dir(), journalFile)); err != nil {
 		return nil, err
+	}
+	if r.state.Outcome == "" {
+		_ = r.log.Reserve(reservedSize) // not all file systems can, and a run only needs it if the disk becomes full
 	}
 	// Sync the journal: another process may have written it without a sync, and the caller relies on its
 	// content.

@@ -23,6 +23,9 @@ type File struct {
 	syncing  chan error // receives the result of the background sync; nil: none is running
 }
 
+// Reserve allocates disk space for the first size bytes of the file, and does not change its length.
+func (f *File) Reserve(size int64) error { return reserve(f.File, size) }
+
 // Write appends to the file.
 func (f *File) Write(b []byte) (int, error) {
 	f.fs.At("write", f.Name())

@@ -12,6 +12,10 @@ func clone(dst, src *os.File) error {
 	return unix.IoctlFileClone(int(dst.Fd()), int(src.Fd()))
 }
 
+func reserve(f *os.File, size int64) error {
+	return unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, 0, size)
+}
+
 // SharesBlocks reports whether files in dir can share blocks. It tries that with two temporary files that
 // have no name.
 func SharesBlocks(dir string) bool {

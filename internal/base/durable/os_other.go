@@ -15,3 +15,5 @@ func SharesBlocks(string) bool { return false }
 func rename(from, to string) error { return renamePlain(from, to) }
 
 func exchange(_, _ string) error { return ErrNoExchange }
+
+func reserve(*os.File, int64) error { return errors.ErrUnsupported }

@@ -148,3 +148,5 @@ func unlockFD(fd uintptr) { _ = windows.UnlockFileEx(windows.Handle(fd), 0, 1, 0
 func lockedByte() *windows.Overlapped {
 	return &windows.Overlapped{Offset: ^uint32(0), OffsetHigh: ^uint32(0)}
 }
+
+func reserve(*os.File, int64) error { return errors.ErrUnsupported }
