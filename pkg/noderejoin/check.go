@@ -13,12 +13,16 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/run/replace"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
+	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 )
 
 // Check returns an error if the rejoin would fail after it has removed the old member, which cannot be undone. Call it
 // between [Make] and [Run]. It stops nothing, and may add notes to the plan. It listens on etcd's free ports for a
 // moment.
 func (p *Plan) Check(ctx context.Context, facts *node.Facts, host kubeadm.Node) error {
+	if err := checkRollback(ctx, facts, host); err != nil {
+		return err
+	}
 	var r *rules.Rejoin
 	err := p.ask(ctx, facts, host, func(ctx context.Context, v replace.View) error {
 		r = report(ctx, v, facts, host, p.DataDir())
@@ -43,6 +47,15 @@ func (p *Plan) Check(ctx context.Context, facts *node.Facts, host kubeadm.Node) 
 		return err
 	}
 	return nil
+}
+
+// checkRollback returns those errors of a restore's checks that mean that the control plane could not start again.
+func checkRollback(ctx context.Context, facts *node.Facts, host kubeadm.Node) error {
+	checks := slices.DeleteFunc(preflight.Checks(preflight.Request{Facts: facts, Node: host}), func(c preflight.Check) bool {
+		return !slices.Contains([]string{"ManifestFolder", "EtcdCertificates", "EncryptionConfig"}, c.Name)
+	})
+	_, err := preflight.Evaluate(ctx, checks, []string{preflight.All})
+	return err
 }
 
 // cluster returns the cluster to join, with the credentials for the node's etcd.

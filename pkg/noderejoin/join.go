@@ -38,11 +38,19 @@ func (m *machine) listed(ctx context.Context) (now replace.View, err error) {
 func (m *machine) addMember(ctx context.Context) error {
 	return m.retry(ctx, func(ctx context.Context, v replace.View) error {
 		if v.Own != nil && v.Own.Learner && m.fits(v.Own.ID) {
+			m.noLearner = false
 			return nil
 		}
 		if err := m.removeFetched(); err != nil {
 			return noderun.Final(err)
 		}
+		if v.Own != nil {
+			if err := v.Client.Remove(ctx, v.Via.Endpoint, v.Own.ID); err != nil {
+				return err
+			}
+			v.Own = nil
+		}
+		m.noLearner = false
 		_, err := v.AddLearner(ctx)
 		return err
 	})
@@ -72,6 +80,9 @@ func (m *machine) fits(member uint64) bool {
 
 // removeMember undoes addMember. It does not remove a voter, because the run is committed then.
 func (m *machine) removeMember(ctx context.Context) error {
+	if m.noLearner { // the cluster may need the old member for a quorum, so it cannot be asked
+		return nil
+	}
 	return m.retry(ctx, func(ctx context.Context, v replace.View) error {
 		if v.Own == nil || !v.Own.Learner {
 			return nil

@@ -271,3 +271,30 @@ func TestLargeDatabaseGetsMoreTime(t *testing.T) {
 		}
 	}
 }
+
+// If the other members lose their quorum before the old member is removed, only that member can bring it back. So the
+// rollback must not wait for them. After a learner may have been added, it must.
+func TestRollbackWithoutQuorum(t *testing.T) {
+	t.Parallel()
+	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, Size: 3, Args: []string{"--strict-reconfig-check=false"}})
+	c.Start(t)
+	own := c.Members[2]
+	m := newMachine(t, c, own, noderun.ModeManifest)
+	m.noLearner = true
+	m.directory(t)
+	own.Kill(t)
+	c.Members[1].Kill(t)
+	limited, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	if err := m.addMember(limited); err == nil {
+		t.Fatal("a member was added without a quorum")
+	}
+	kit.Must(t, m.removeMember(limited))
+
+	c.Members[1].Start(t)
+	c.Members[0].Ready(t)
+	kit.Must(t, m.addMember(t.Context()), m.removeMember(t.Context()))
+	if member, found := m.own(t); found {
+		t.Errorf("the learner is left: %+v", member)
+	}
+}

@@ -66,6 +66,8 @@ type machine struct {
 	*noderun.Machine
 	plan  *Plan
 	sized bool // Timeout allows for the size of the data
+
+	noLearner bool // it is certain that the run has not added a learner
 }
 
 // prepare returns the machine for a run. noderun calls it when a run begins, is resumed or is rolled back.
@@ -79,13 +81,18 @@ func prepare(run *journal.Run, o noderun.Options) (*noderun.Machine, error) {
 		return nil, err
 	}
 	shared.Committed = "the node is a member again"
-	m := &machine{Machine: shared, plan: plan}
+	state := run.State()
+	_, begun := state.Step(stepMember)
+	m := &machine{Machine: shared, plan: plan, noLearner: !begun}
 	m.Phases = m.phases()
 	return shared, nil
 }
 
 // stepDirectory is the step after which etcd's directory belongs to this run.
 const stepDirectory = "join/directory"
+
+// stepMember is the step that replaces the old member by a learner.
+const stepMember = "join/member"
 
 // Steps returns the names of all steps of a rejoin in order, as recorded in the journal.
 func Steps() []string { return workflow.Names((&machine{Machine: new(noderun.Machine)}).phases()) }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/etcd-restore/etcd-restore/pkg/evidence"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 )
 
@@ -28,8 +29,5 @@ func (m *machine) prove(ctx context.Context) error {
 // serveAgain undoes the stop phase. The old etcd may not get a leader again, because the other members may
 // have removed it from the cluster.
 func (m *machine) serveAgain(ctx context.Context) error {
-	if err := m.HaltAgain(ctx); err != nil {
-		return err
-	}
-	return m.ServeAgain(ctx, func(context.Context) bool { return true })
+	return m.ServeAgain(ctx, noderun.Return{Leaderless: func(context.Context) bool { return true }})
 }

@@ -18,7 +18,7 @@ import (
 // node that reads the state rolls back, too, and also informs the other nodes.
 //
 // If a single node rolls back although the other nodes have finished, that causes no damage: its old
-// cluster has no quorum then, and so its API server is not started.
+// cluster has no quorum then, and so its API server gets no data.
 
 // announceTimeout is how long a node that rolls back tries to inform nodes that do not answer. A node that
 // began at the same time has reached the meeting by then.

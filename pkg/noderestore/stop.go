@@ -71,11 +71,9 @@ func (m *machine) stopped(ctx context.Context) error {
 
 // serveAgain undoes the stop phase.
 func (m *machine) serveAgain(ctx context.Context) error {
-	if err := m.HaltAgain(ctx); err != nil {
-		return err
-	}
+	r := noderun.Return{Leaderless: m.isLeftBehind}
 	if m.runsEtcd() {
-		m.informOthers(ctx)
+		r.Announce = m.informOthers
 	}
-	return m.ServeAgain(ctx, m.isLeftBehind)
+	return m.ServeAgain(ctx, r)
 }

@@ -22,7 +22,7 @@ const soon = 7 * 24 * time.Hour
 // etcdCertificates checks that the certificates of etcd and of its clients on the node are valid and
 // signed by etcd's CA. A cluster with systemd units may need fewer certificates than kubeadm's, and an API server that
 // uses the etcds of other hosts may need none.
-func (s *subject) etcdCertificates(context.Context) (found []Finding) {
+func (s *subject) etcdCertificates(ctx context.Context) (found []Finding) {
 	role := s.role()
 	var names []string
 	if role.Etcd {
@@ -34,18 +34,17 @@ func (s *subject) etcdCertificates(context.Context) (found []Finding) {
 	needsAll := role.Etcd && s.Facts.Etcd.Runner().LikeKubeadm()
 	for _, name := range names {
 		if _, ok := s.find(name); ok || needsAll {
-			found = append(found, s.certificate(name)...)
+			found = append(found, vitalIf(s.blocksRollback(ctx, name), s.certificate(name))...)
 		}
 	}
-	return slices.Concat(found, s.elsewhere(), s.peerTLS())
+	return slices.Concat(found, s.elsewhere(), vitalIf(true, s.peerTLS()))
 }
 
 // peerTLS checks that a member can authenticate itself to the other nodes of a restore, see package rendezvous.
 func (s *subject) peerTLS() []Finding {
 	e := s.Facts.Etcd
 	flagsKnown := e.Err == nil && e.FlagsErr == nil
-	hasPeers := s.Cluster != nil && len(s.Cluster.Members) > 1
-	if !s.role().Etcd || !flagsKnown || !hasPeers {
+	if !s.role().Etcd || !flagsKnown || !s.hasPeers() {
 		return nil
 	}
 	for _, flag := range []string{"peer-cert-file", "peer-key-file", "peer-trusted-ca-file"} {

@@ -6,7 +6,8 @@
 //
 //	report, err := preflight.Evaluate(ctx, preflight.Checks(request), ignore)
 //
-// The user can ignore an error by the name of its check, unless the restore could then destroy data.
+// The user can ignore an error by the name of its check, unless the restore could then destroy data,
+// or could not be rolled back.
 // The checks write nothing. The facts about the node come from package node.
 package preflight
 

@@ -12,13 +12,14 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/encryption"
 	"github.com/etcd-restore/etcd-restore/pkg/encryptioncheck"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/run/serving"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
 )
 
 // encryptionConfig checks that the API server can read its encryption configuration. With a missing or
 // invalid file the API server does not start, and that would only show after everything was stopped.
-func (s *subject) encryptionConfig(context.Context) []Finding {
+func (s *subject) encryptionConfig(ctx context.Context) []Finding {
 	file, err := s.apiServer()
 	if err != nil {
 		return skip("%w", err)
@@ -30,8 +31,9 @@ func (s *subject) encryptionConfig(context.Context) []Finding {
 		return nil
 	}
 	if err := readable(s.Node.Path(path)); err != nil {
-		return bad(hint.New(fmt.Errorf("%w: the API server needs --%s=%s, which is %s on the node: %w", ErrNode, providerFlag, value, path, err),
+		found := bad(hint.New(fmt.Errorf("%w: the API server needs --%s=%s, which is %s on the node: %w", ErrNode, providerFlag, value, path, err),
 			"copy the file there from another control-plane node, or from a backup made when the snapshot was taken"))
+		return vitalIf(!s.Replaces && isDeleted(s.Node.Path(path)) && serving.API(ctx, s.Facts, s.Node), found)
 	}
 	if _, err := encryption.Load(s.Node.Path(path)); err != nil {
 		return bad(hint.New(fmt.Errorf("%w: the API server would not start with --%s=%s: %w", ErrNode, providerFlag, value, err),

@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -57,7 +58,11 @@ func Evaluate(ctx context.Context, checks []Check, ignore []string) (*Report, er
 
 func (c Check) result(f Finding, ignored bool, hints hint.Target) Result {
 	r := Result{Check: c.Name, Severity: f.Severity, What: f.Err.Error(), Hint: hints.Hint(f.Err), err: f.Err, ignorable: !c.Vital}
-	if r.Severity == Error && ignored {
+	if errors.As(f.Err, new(rollbackError)) {
+		r.ignorable = false
+		r.What += "; this cannot be ignored, because a rollback could fail, too"
+	}
+	if r.Severity == Error && ignored && r.ignorable {
 		r.Severity = Warning
 		r.Ignored = true
 	}

@@ -164,7 +164,7 @@ func (s *subject) adminKubeconfig(context.Context) []Finding {
 	if errors.Is(first, fs.ErrNotExist) && !s.Facts.Static() { // there is no kubeadm that could create one
 		first = hint.New(fmt.Errorf("%w: there is no %s", ErrNode, kubeconfigs[0]), "put the kubeconfig of an administrator there, on each node")
 	}
-	return bad(first)
+	return vitalIf(true, bad(first))
 }
 
 // images checks that the images of all static pods are on the node. A registry may be unreachable, or

@@ -73,7 +73,7 @@ func (s *subject) manifestFolder(ctx context.Context) []Finding {
 		}
 		for _, unit := range unitfile.Find(ctx, s.Node, name) {
 			if unit.Name == file.Name && unit.Lack != nil {
-				found = append(found, bad(fmt.Errorf("%w: %w", ErrNode, unit.Lack))...)
+				found = append(found, vitalIf(s.serves(ctx), bad(fmt.Errorf("%w: %w", ErrNode, unit.Lack)))...)
 			}
 		}
 	}
@@ -150,7 +150,7 @@ func (s *subject) manifestParking(context.Context) []Finding {
 }
 
 // etcdFlags checks that all flags of etcd are known, and that none would split the new cluster.
-func (s *subject) etcdFlags(context.Context) []Finding {
+func (s *subject) etcdFlags(ctx context.Context) []Finding {
 	e := s.Facts.Etcd
 	if e.Err != nil {
 		return skip("there is no etcd to check, see EtcdManifest")
@@ -165,7 +165,8 @@ func (s *subject) etcdFlags(context.Context) []Finding {
 	if s.Cluster != nil && len(s.Cluster.Members) == 1 {
 		return warn(err)
 	}
-	return bad(fmt.Errorf("%w: %w", ErrNode, err))
+	rollbackSplits := s.hasPeers() && len(s.Facts.Data.Source.Voters()) > 1 && s.serves(ctx) // the old etcd would start with it
+	return vitalIf(rollbackSplits, bad(fmt.Errorf("%w: %w", ErrNode, err)))
 }
 
 // etcdStorage checks that etcd's data directory on the node is known, and that etcd can be configured

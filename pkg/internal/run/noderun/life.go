@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
 )
@@ -35,9 +34,7 @@ func Begin(ctx context.Context, folder *journal.Folder, plan []byte, o Options, 
 	m, err := prepare.machine(ctx, run, o)
 	if err == nil {
 		defer m.Close()
-		if m.runtime != nil && m.Part.Runs(components.APIServer) { // the run stops the API server, so there must be credentials to check it at the end
-			err = m.api().Check()
-		}
+		err = m.checkRollback(ctx)
 	}
 	if err != nil {
 		return run, errors.Join(err, run.Finish(journal.RolledBack)) // no step was begun
@@ -57,6 +54,9 @@ func Resume(ctx context.Context, run *journal.Run, o Options, prepare Prepare) e
 	defer m.Close()
 	if run.State().GoingBack {
 		return m.rollback(ctx)
+	}
+	if err := m.checkRollback(ctx); err != nil {
+		return err
 	}
 	return m.Forward(ctx)
 }

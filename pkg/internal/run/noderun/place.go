@@ -7,14 +7,13 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
-	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/mounts"
-	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/run/serving"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
@@ -30,7 +29,7 @@ func NewPart(ctx context.Context, facts *node.Facts, mode Mode, id, noted string
 	p := Part{
 		Member: facts.Etcd.Name, Mode: mode,
 		Folder: facts.Manifests.Path,
-		Served: Served{Etcd: facts.Live.Err == nil && facts.Live.Status.Leader != 0, API: apiServes(ctx, facts)},
+		Served: Served{Etcd: serving.Etcd(facts), API: serving.API(ctx, facts, kubeadm.Node{})},
 	}
 	if err := cmp.Or(facts.Managed(), facts.Manifests.Err); err != nil {
 		return Part{}, err
@@ -141,30 +140,4 @@ func (p *Part) placeSwapped(id string) (err error) {
 		return hint.New(fmt.Errorf("%w: %s, the WAL directory, is a mount point", ErrSwap, p.OldWAL), "change the manifest instead: --data-dir-mode=manifest")
 	}
 	return err
-}
-
-// apiServes reports whether the node's own API server is ready.
-func apiServes(ctx context.Context, facts *node.Facts) bool {
-	switch r := facts.Readiness; {
-	case r.Known && r.Err == nil:
-		return true
-	case r.NoEtcd, facts.Manifests.Err != nil: // an API server that has started without etcd accepts requests, but never answers
-		return false
-	}
-	file, err := facts.Manifests.Folder.Component("kube-apiserver")
-	if err != nil {
-		return false
-	}
-	server, err := apiserver.LocalServer(file.Manifest)
-	if err != nil {
-		return false
-	}
-	client, err := apiserver.Dial(kubeadm.Node{}.AdminConfigs()[0], apiserver.Options{Server: server})
-	if err != nil {
-		return false
-	}
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
-	defer cancel()
-	return client.Ready(ctx) == nil
 }

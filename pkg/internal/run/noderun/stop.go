@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
-	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
@@ -49,86 +47,4 @@ func (m *Machine) Prove(ctx context.Context, read func(evidence.Source, error) e
 // InUse returns the error for old data that a process has open.
 func (m *Machine) InUse(err error) error {
 	return hint.InUse(fmt.Errorf("%w: %w", controlplane.ErrNotStopped, err), datadir.DBPath(m.Part.OldData))
-}
-
-// HaltAgain is the first step of a rollback to the old control plane: it stops all disabled
-// components.
-func (m *Machine) HaltAgain(ctx context.Context) error {
-	if err := m.recreateManifests(); err != nil {
-		return err
-	}
-	return m.All().Each(ctx, Component.HaltDisabled)
-}
-
-// recreateManifests restores manifests that were deleted during the run from the run's copies.
-func (m *Machine) recreateManifests() error {
-	for _, kept := range m.Run.State().Kept {
-		parked := filepath.Join(m.Part.Parked, kept.Name)
-		if IsThere(parked) || IsThere(filepath.Join(m.Part.Folder, kept.Name)) {
-			continue
-		}
-		part := parked + ".part"                                  // renamed afterwards, so that the file is never incomplete
-		err := errors.Join(m.Old.TakeOut(), m.FS.RemoveAll(part)) // without pods, TakeOut only creates the directory
-		if err == nil {
-			err = m.Run.Put(kept, part)
-		}
-		if err == nil {
-			err = m.FS.Rename(part, parked)
-		}
-		if err != nil {
-			return fmt.Errorf("restore %s: %w", kept.Name, err)
-		}
-	}
-	return nil
-}
-
-// minRollbackTimeout is the minimum time to wait for the old control plane. The run may have failed because
-// --serve-timeout was too short.
-const minRollbackTimeout = 3 * time.Minute
-
-// ServeAgain is the last step of a rollback. It enables the old control plane again and waits until all
-// servers are ready that were ready when the plan was made. If etcd does not get a leader and leaderless
-// reports that this is expected, ServeAgain enables the other pods and does not wait for them.
-func (m *Machine) ServeAgain(ctx context.Context, leaderless func(context.Context) bool) error {
-	m.Timeout = max(m.Timeout, minRollbackTimeout)
-	leads, err := m.startOldEtcd(ctx, leaderless)
-	if err != nil {
-		return err
-	}
-	if !leads { // a rejoin needs the manifests of the other components in place
-		if err := m.All().Each(ctx, Component.Enable); err != nil {
-			return err
-		}
-		m.Part.RemoveParked()
-		return nil
-	}
-	if err := m.Clients().Each(ctx, Component.Start); err != nil {
-		return err
-	}
-	if m.Part.Served.API {
-		if err := m.WaitReady(ctx); err != nil {
-			return err
-		}
-	}
-	m.Part.RemoveParked()
-	return nil
-}
-
-// startOldEtcd starts the old etcd if it was ready when the plan was made. It reports whether etcd has a
-// leader.
-func (m *Machine) startOldEtcd(ctx context.Context, leaderless func(context.Context) bool) (bool, error) {
-	if !m.Part.Runs(controlplane.Etcd) {
-		return true, nil
-	}
-	if !m.Part.Served.Etcd { // it may be unable to start
-		return false, nil
-	}
-	if err := m.OldEtcd().Start(ctx); err != nil {
-		return false, err
-	}
-	err := m.WaitEtcd(ctx, m.Timeout, m.hasLeader)
-	if err != nil && leaderless(ctx) {
-		return false, nil
-	}
-	return err == nil, err
 }
