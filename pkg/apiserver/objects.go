@@ -3,6 +3,7 @@ package apiserver
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"time"
 
@@ -213,6 +214,8 @@ type Pod struct {
 	Node      string    `json:"node"`
 	Phase     string    `json:"phase"`
 	Created   time.Time `json:"created"`
+	Deleted   time.Time `json:"deleted,omitzero"` // end of the grace period; zero if the pod is not being deleted
+	Mirror    bool      `json:"mirror,omitempty"` // it only shows a static pod, and the kubelet deletes it after the manifest
 }
 
 // Ended reports whether the pod has finished.
@@ -233,7 +236,12 @@ func (c *Client) SystemPods(ctx context.Context, selector string) ([]Pod, error)
 func (c *Client) pods(ctx context.Context, namespace, selector string) (pods []Pod, err error) {
 	err = kubelist.Pages(ctx, c.opts.RequestTimeout, metav1.ListOptions{LabelSelector: selector}, c.kube.CoreV1().Pods(namespace).List, func(page *corev1.PodList) error {
 		for _, p := range page.Items {
-			pods = append(pods, Pod{p.Namespace, p.Name, p.Spec.NodeName, string(p.Status.Phase), p.CreationTimestamp.UTC()})
+			pod := Pod{Namespace: p.Namespace, Name: p.Name, Node: p.Spec.NodeName, Phase: string(p.Status.Phase), Created: p.CreationTimestamp.UTC()}
+			if p.DeletionTimestamp != nil {
+				pod.Deleted = p.DeletionTimestamp.UTC()
+			}
+			_, pod.Mirror = p.Annotations[corev1.MirrorPodAnnotationKey]
+			pods = append(pods, pod)
 		}
 		return nil
 	})
@@ -246,28 +254,38 @@ func (c *Client) pods(ctx context.Context, namespace, selector string) (pods []P
 // Helpers selects the pods through which this program works on nodes from another machine.
 const Helpers = "app.kubernetes.io/name=etcd-restore,app.kubernetes.io/component=helper"
 
-// RemoveHelpers deletes the helper pods that were created before the given time.
+// agents selects the mirror pods of the jobs of this program.
+const agents = "app.kubernetes.io/name=etcd-restore,app.kubernetes.io/component=agent"
+
+// RemoveHelpers deletes the helper pods and the mirror pods of jobs that were created before the given time.
 func (c *Client) RemoveHelpers(ctx context.Context, before time.Time) error {
 	return c.RemoveOtherHelpers(ctx, before, nil)
 }
 
-// RemoveOtherHelpers is like RemoveHelpers, but keeps the pods whose names are in inUse.
+// RemoveOtherHelpers is like RemoveHelpers, but keeps the pods whose names are in inUse, unless they have ended or are
+// being deleted.
 func (c *Client) RemoveOtherHelpers(ctx context.Context, before time.Time, inUse map[string]bool) error {
-	pods, err := c.SystemPods(ctx, Helpers)
-	if err != nil {
-		return err
-	}
-	now := int64(0)
-	for _, p := range pods {
-		if !p.Created.Before(before) || inUse[p.Name] {
-			continue
-		}
-		request, cancel := c.short(ctx)
-		err := c.kube.CoreV1().Pods(p.Namespace).Delete(request, p.Name, metav1.DeleteOptions{GracePeriodSeconds: &now})
-		cancel()
-		if err != nil && !apierrors.IsNotFound(err) { // another node has already deleted it
-			return c.explain(ctx, "helper pod "+p.Name, err)
+	var errs []error
+	for _, selector := range []string{Helpers, agents} {
+		pods, err := c.SystemPods(ctx, selector)
+		errs = append(errs, err)
+		for _, p := range pods {
+			used := inUse[p.Name] && !p.Ended() && p.Deleted.IsZero()
+			if p.Created.Before(before) && !used {
+				errs = append(errs, c.removePod(ctx, p))
+			}
 		}
 	}
-	return nil
+	return errors.Join(errs...)
+}
+
+// removePod deletes a pod without waiting for its kubelet.
+func (c *Client) removePod(ctx context.Context, p Pod) error {
+	request, cancel := c.short(ctx)
+	defer cancel()
+	err := c.kube.CoreV1().Pods(p.Namespace).Delete(request, p.Name, *metav1.NewDeleteOptions(0))
+	if apierrors.IsNotFound(err) { // another node has already deleted it
+		return nil
+	}
+	return c.explain(ctx, "helper pod "+p.Name, err)
 }

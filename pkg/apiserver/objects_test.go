@@ -25,6 +25,13 @@ func TestRemoveHelpers(t *testing.T) {
 			Namespace: "kube-system", Name: name, CreationTimestamp: metav1.NewTime(begun.Add(-age)),
 		}}
 	}
+	ended, terminating := pod("ended", time.Hour), pod("terminating", time.Hour)
+	ended.Status.Phase = corev1.PodFailed
+	terminating.DeletionTimestamp = new(metav1.NewTime(begun))
+	pods := map[string][]corev1.Pod{
+		apiserver.Helpers: {pod("old", time.Hour), pod("used", time.Hour), pod("gone", time.Minute), pod("young", -time.Minute), ended, terminating},
+		strings.Replace(apiserver.Helpers, "helper", "agent", 1): {pod("earlier-job", time.Hour), pod("this-job", -time.Minute)},
+	}
 	var mu sync.Mutex
 	var deleted []string
 	c := dial(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -32,10 +39,10 @@ func TestRemoveHelpers(t *testing.T) {
 		defer mu.Unlock()
 		name, isPod := strings.CutPrefix(r.URL.Path, "/api/v1/namespaces/kube-system/pods/")
 		switch {
-		case r.Method == http.MethodGet && r.URL.Path == "/api/v1/namespaces/kube-system/pods" && r.URL.Query().Get("labelSelector") == apiserver.Helpers:
+		case r.Method == http.MethodGet && r.URL.Path == "/api/v1/namespaces/kube-system/pods":
 			answer(w, 200, corev1.PodList{
 				TypeMeta: metav1.TypeMeta{Kind: "PodList", APIVersion: "v1"},
-				Items:    []corev1.Pod{pod("old", time.Hour), pod("used", time.Hour), pod("gone", time.Minute), pod("young", -time.Minute)},
+				Items:    pods[r.URL.Query().Get("labelSelector")],
 			})
 		case r.Method == http.MethodDelete && isPod && name != "gone":
 			deleted = append(deleted, name)
@@ -44,10 +51,10 @@ func TestRemoveHelpers(t *testing.T) {
 			refuse(w, 404, metav1.StatusReasonNotFound)
 		}
 	}))
-	if err := c.RemoveOtherHelpers(t.Context(), begun, map[string]bool{"used": true}); err != nil {
+	if err := c.RemoveOtherHelpers(t.Context(), begun, map[string]bool{"used": true, "ended": true, "terminating": true}); err != nil {
 		t.Error(err)
 	}
-	if !slices.Equal(deleted, []string{"old"}) {
+	if !slices.Equal(deleted, []string{"old", "ended", "terminating", "earlier-job"}) {
 		t.Errorf("deleted %q", deleted)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
+	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
 
 // updateConfig sets the new data directory in kubeadm's configuration. An upgrade generates etcd's manifest
@@ -96,7 +97,9 @@ func (m *machine) keepHelpers(ctx context.Context) {
 	if len(m.helpers) == 0 {
 		return
 	}
-	withEtcd(ctx, m.loggedIn(m.endpoints()[0]), func(ctx context.Context, etcd clientv3.KV) { writeHelpers(ctx, etcd, m.helpers) })
+	withEtcd(ctx, m.loggedIn(m.endpoints()[0]), func(ctx context.Context, etcd clientv3.KV) {
+		writeHelpers(ctx, etcd, m.helpers, m.plan.Decision.Revision)
+	})
 }
 
 // withEtcd calls do with a client for the node's own etcd. It ignores errors, because a restore does not
@@ -114,6 +117,8 @@ func withEtcd(ctx context.Context, cfg etcdclient.Config, do func(context.Contex
 	}
 }
 
+// readHelpers returns the values of the helper pods that may be in use, by key. The previous command may have deleted its
+// pod a moment ago. If that pod counted as in use, its copy from the snapshot would stay, which nothing deletes.
 func readHelpers(ctx context.Context, etcd clientv3.KV, prefix string) map[string]string {
 	helpers := map[string]string{}
 	found, err := etcd.Get(ctx, path.Join("/", prefix, "pods/kube-system/etcd-restore-"), clientv3.WithPrefix())
@@ -121,23 +126,31 @@ func readHelpers(ctx context.Context, etcd clientv3.KV, prefix string) map[strin
 		return nil
 	}
 	for _, kv := range found.Kvs {
-		if key := string(kv.Key); helperName.MatchString(path.Base(key)) {
+		if key := string(kv.Key); helperName.MatchString(path.Base(key)) && !isDeleted(key, kv.Value) {
 			helpers[key] = string(kv.Value)
 		}
 	}
 	return helpers
 }
 
-// writeHelpers only adds missing pods, because another node may have written them already.
-func writeHelpers(ctx context.Context, etcd clientv3.KV, helpers map[string]string) {
+// isDeleted reports whether a stored object is being deleted. It returns false if the value is encrypted.
+func isDeleted(key string, value []byte) bool {
+	object, err := kubeobject.Decoder{}.Content(key, value, 0)
+	return err == nil && object.GetDeletionTimestamp() != nil
+}
+
+// writeHelpers adds pods, and replaces their older versions from the snapshot. It keeps pods that were written after the
+// revision restored, because another node has written them.
+func writeHelpers(ctx context.Context, etcd clientv3.KV, helpers map[string]string, restored int64) {
 	for key, value := range helpers {
-		_, _ = etcd.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision(key), "=", 0)).Then(clientv3.OpPut(key, value)).Commit()
+		unwritten := clientv3.Compare(clientv3.ModRevision(key), "<", restored+1)
+		_, _ = etcd.Txn(ctx).If(unwritten).Then(clientv3.OpPut(key, value)).Commit()
 	}
 }
 
-// removeHelpers removes the helper pods from the snapshot. There is one whenever a snapshot is taken
-// through the API server. If a webhook refuses to remove a pod, the run continues anyway, because the pod
-// ends by itself.
+// removeHelpers removes the helper pods and the mirror pods of jobs from the snapshot. There is a helper pod whenever a
+// snapshot is taken through the API server. If a webhook refuses to remove a pod, the run continues anyway, because
+// the pod ends by itself.
 func (m *machine) removeHelpers(ctx context.Context) error {
 	inUse := map[string]bool{}
 	for key := range m.helpers {

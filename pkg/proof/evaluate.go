@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/kube/absentnodes"
+	"github.com/etcd-restore/etcd-restore/pkg/apiserver"
 )
 
 // Scope contains the user's settings.
@@ -262,8 +263,23 @@ func (e *evaluation) leftovers(f *finding) {
 	e.helpers(f)
 }
 
-// helpers checks for helper pods. A running pod may be in use, for example by this command. After an hour, it counts
-// as left over.
+const (
+	// maxPodAge is the age after which a pod of this program counts as left over. A younger one may be in use.
+	maxPodAge = time.Hour
+	// maxDeletion is how long a kubelet may take to remove a deleted pod. After a restore, it pauses for up to two minutes.
+	maxDeletion = 5 * time.Minute
+)
+
+// isLeftOver reports whether a pod of this program is neither in use nor about to be removed.
+func isLeftOver(p apiserver.Pod, now time.Time) bool {
+	if !p.Deleted.IsZero() {
+		return now.Sub(p.Deleted) > maxDeletion
+	}
+	staysEnded := p.Ended() && !p.Mirror // a mirror pod only stays with its manifest, which leftovers reports
+	return staysEnded || now.Sub(p.Created) > maxPodAge
+}
+
+// helpers checks for helper pods, and for the mirror pods of jobs.
 func (e *evaluation) helpers(f *finding) {
 	for _, n := range e.serving() {
 		if n.API.HelpersError != "" {
@@ -271,7 +287,7 @@ func (e *evaluation) helpers(f *finding) {
 			continue
 		}
 		for _, p := range n.API.Helpers {
-			if p.Ended() || n.Time.Sub(p.Created) > time.Hour {
+			if isLeftOver(p, n.Time) {
 				f.fail("pod %s/%s (%s)", p.Namespace, p.Name, p.Phase)
 				f.next = cmp.Or(f.next, hint.Kubectl("-n %s delete pods -l %s", hint.Path(p.Namespace), Selector)(e.scope.Hints)) // cleanup over ssh does not delete pods
 			}

@@ -199,8 +199,20 @@ func TestEvaluate(t *testing.T) {
 		"an agent is left":            {change: func(f []Facts) { f[0].Files.Agents = []string{"/etc/kubernetes/manifests/etcd-restore.yaml"} }, failed: "Leftovers"},
 		"a manifest is out":           {change: func(f []Facts) { f[0].Files.Parked = []string{"/etc/kubernetes/etcd-restore/x/etcd.yaml"} }, failed: "Leftovers"},
 		"a pod is left":               {change: func(f []Facts) { f[0].API.Helpers = []apiserver.Pod{{Name: "p", Phase: "Failed", Created: noon}} }, failed: "Leftovers"},
-		"a pod works":                 {change: func(f []Facts) { f[0].API.Helpers = []apiserver.Pod{{Name: "p", Phase: "Running", Created: noon}} }},
-		"uploads are left":            {change: func(f []Facts) { f[0].Files.Uploads = 2 }},
+		"a pod is being deleted": {change: func(f []Facts) {
+			f[0].API.Helpers = []apiserver.Pod{{Name: "p", Phase: "Failed", Created: noon.Add(-2 * time.Hour), Deleted: noon.Add(-3 * time.Minute)}}
+		}},
+		"a deletion does not end": {change: func(f []Facts) {
+			f[0].API.Helpers = []apiserver.Pod{{Name: "p", Phase: "Running", Created: noon.Add(-7 * time.Minute), Deleted: noon.Add(-6 * time.Minute)}}
+		}, failed: "Leftovers"},
+		"a job has just ended": {change: func(f []Facts) {
+			f[0].API.Helpers = []apiserver.Pod{{Name: "p", Phase: "Succeeded", Created: noon, Mirror: true}}
+		}},
+		"the mirror pod of a job stays": {change: func(f []Facts) {
+			f[0].API.Helpers = []apiserver.Pod{{Name: "p", Phase: "Succeeded", Created: noon.Add(-2 * time.Hour), Mirror: true}}
+		}, failed: "Leftovers"},
+		"a pod works":      {change: func(f []Facts) { f[0].API.Helpers = []apiserver.Pod{{Name: "p", Phase: "Running", Created: noon}} }},
+		"uploads are left": {change: func(f []Facts) { f[0].Files.Uploads = 2 }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
