@@ -37,7 +37,7 @@ func (s *subject) etcdCertificates(ctx context.Context) (found []Finding) {
 			found = append(found, vitalIf(s.blocksRollback(ctx, name), s.certificate(name))...)
 		}
 	}
-	return slices.Concat(found, s.elsewhere(), vitalIf(true, s.peerTLS()))
+	return slices.Concat(found, s.runCredentials(), s.elsewhere(), vitalIf(true, s.peerTLS()))
 }
 
 // peerTLS checks that a member can authenticate itself to the other nodes of a restore, see package rendezvous.

@@ -3,10 +3,14 @@ package preflight
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/components"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/run/serving"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
@@ -51,7 +55,7 @@ func (s *subject) blocksRollback(ctx context.Context, name string) bool {
 		return false
 	}
 	unreadable := c.Err != nil
-	if c.Cert == s.runCertificate() {
+	if c.Cert == s.runClient().CertFile {
 		refused := c.Bad != nil && s.Facts.Live.Err != nil
 		if unreadable || refused && s.serves(ctx) {
 			return true
@@ -71,12 +75,30 @@ func (s *subject) blocksRollback(ctx context.Context, name string) bool {
 	return unreadable || expired && s.serves(ctx) // the nodes use it to agree on a rollback
 }
 
-// runCertificate returns the path of the certificate with which a run connects to etcd, or "". Unlike the facts, a run
-// only knows the manifests, and not the flags of a running etcd.
-func (s *subject) runCertificate() string {
+// runClient returns how a run connects to etcd. Unlike the facts, a run only knows the manifests, and not the flags of a
+// running etcd.
+func (s *subject) runClient() etcdclient.Config {
 	stopped := node.Facts{Etcd: s.Facts.Etcd, Manifests: s.Facts.Manifests}
 	cfg, _ := stopped.EtcdClient(s.Node) // without an endpoint, a run does not begin
-	return cfg.CertFile
+	return cfg
+}
+
+// runCredentials checks that the files exist with which a run connects to etcd, unless the facts have that certificate.
+func (s *subject) runCredentials() []Finding {
+	cfg := s.runClient()
+	if slices.ContainsFunc(s.Facts.Certificates, func(c node.Certificate) bool { return c.Cert == cfg.CertFile }) {
+		return nil
+	}
+	for _, file := range []string{cfg.CAFile, cfg.CertFile, cfg.KeyFile} {
+		if file == "" {
+			continue
+		}
+		if err := readable(file); err != nil {
+			return vitalIf(true, bad(hint.New(fmt.Errorf("%w: cannot connect to etcd: %w", ErrNode, err),
+				"copy etcd's CA certificate to %s, a client certificate to %s, and its key to %s", hint.Path(cfg.CAFile), hint.Path(cfg.CertFile), hint.Path(cfg.KeyFile))))
+		}
+	}
+	return nil
 }
 
 // configuredCertificate returns the path that a flag of etcd or of the API server sets for a certificate, or "" if it is
