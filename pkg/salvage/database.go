@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
@@ -28,6 +29,8 @@ type database struct {
 	revision, compacted int64
 	lastKey             int64 // revision of the last record
 	comparedFrom        int64 // the values from this revision on were compared with a log; 0: none
+
+	origin repair.Origin // compared with the log of its member
 }
 
 // applied returns the last entry that the db contains.
@@ -155,6 +158,9 @@ func (e *election) checkBase(ctx context.Context) error {
 		}
 	}
 	if err := e.checkOverlap(ctx); err != nil {
+		return err
+	}
+	if err := m.checkBaseOrigin(ctx); err != nil {
 		return err
 	}
 	err := m.checkLog(ctx, m)

@@ -25,6 +25,9 @@ type election struct {
 	base     *database // on which the user wants to replay the log; nil: use the best one
 	unproven bool      // the log has no changes that are also in the base, so that they cannot be compared
 
+	baseIsOwn bool   // the user's base is damaged, and replaces the missing db of the only member
+	filtered  string // why the winner's log lacks the keys of its cluster; "": nothing shows that
+
 	equalDBs int    // number of dbs that have the same keys at a common revision; 0: none were compared
 	dispute  string // which dbs differ, if it is not known which one is right
 
@@ -38,9 +41,14 @@ type election struct {
 func elect(ctx context.Context, cfg Config) (*election, error) {
 	e := &election{members: make([]*member, len(cfg.Sources))}
 	errs := make([]error, len(cfg.Sources)) // return all errors, so that the user can fix them together
+	db := baseAsDatabase(ctx, cfg)
+	if db != "" {
+		cfg.Base = ""
+		e.baseIsOwn = true
+	}
 	var wg sync.WaitGroup
 	for i, src := range cfg.Sources {
-		wg.Go(func() { e.members[i], errs[i] = examine(ctx, cfg, src) })
+		wg.Go(func() { e.members[i], errs[i] = examine(ctx, cfg, src, db) })
 	}
 	wg.Wait()
 	if err := errors.Join(errs...); err != nil {

@@ -34,6 +34,8 @@ type member struct {
 	pieces []*datadir.Info // readable parts of its log; more than one if the log is damaged in the middle
 	own    database        // the database that etcd would use
 
+	found []string // notes about other databases in its directory
+
 	recreated   *schema.Loss // its db has replaced a deleted one, see [repair.LossIfRecreated]; nil: nothing shows that
 	appliedFrom uint64       // etcd has skipped entries before this one, see [repair.AppliedFrom]; 0: none
 
@@ -51,24 +53,20 @@ type member struct {
 }
 
 // examine reads a data directory, and keeps it locked until close. A damaged or missing db is not an error,
-// because the log next to it still has a vote.
-func examine(ctx context.Context, cfg Config, src Source) (*member, error) {
+// because the log next to it still has a vote. db replaces the db in the directory, unless it is "".
+func examine(ctx context.Context, cfg Config, src Source, db string) (*member, error) {
 	dir, err := datadir.Open(src.Dir, datadir.Options{WALDir: src.WALDir, LogOnly: true})
 	if err != nil {
 		return nil, withoutLog(ctx, cfg, src, err)
 	}
 	m := &member{Source: src, dir: dir}
-	if err := m.read(ctx); err != nil {
+	if err := m.readBest(ctx, db); err != nil {
 		m.close()
 		return nil, withoutLog(ctx, cfg, src, err)
 	}
-	if stale := repair.CheckOwner(m.own.db, m.log.MemberID); errors.Is(stale, snapshot.ErrCorrupt) {
-		m.own = database{db: m.own.db} // its index belongs to another log
-		err = m.rejectDB(ctx, stale)
-	} else if err = m.checkOwn(); err == nil {
-		err = m.checkDB(ctx)
-	} else if len(cfg.Sources) == 1 {
-		err = hint.New(fmt.Errorf("%w%.0w", err, errOnlyDatabase), "if etcd has replaced a lost WAL, use only the database: %s", command(cfg, []Need{NeedDataLoss}))
+	err = m.checkOrigin(ctx)
+	if errors.Is(err, ErrConflict) && len(cfg.Sources) == 1 && m.own.db == dir.DB {
+		err = m.offerHalves(ctx, cfg, err)
 	}
 	if err == nil {
 		err = m.readReach(ctx)
@@ -80,8 +78,24 @@ func examine(ctx context.Context, cfg Config, src Source) (*member, error) {
 	return m, nil
 }
 
-func (m *member) read(ctx context.Context) (err error) {
-	if m.own, err = readDB(m.dir.DB); err != nil {
+// readBest reads the log, and the db at path. If path is "", it reads the db in the directory, which may have been renamed.
+func (m *member) readBest(ctx context.Context, path string) error {
+	if path != "" {
+		return m.read(ctx, path)
+	}
+	if err := m.read(ctx, m.dir.DB); err != nil {
+		return err
+	}
+	renamed, err := m.findRenamed(ctx)
+	if err != nil || renamed == "" {
+		return err
+	}
+	return m.read(ctx, renamed)
+}
+
+// read reads the log, and the db at path.
+func (m *member) read(ctx context.Context, path string) (err error) {
+	if m.own, err = readDB(path); err != nil {
 		return err
 	}
 	log, err := datadir.Survey(ctx, m.dir.WALDir, m.own.applied())
@@ -171,6 +185,9 @@ func withoutLog(ctx context.Context, cfg Config, src Source, err error) error {
 	if dir := filepath.Join(src.Dir, "..", "..", ".."); len(cfg.Sources) == 1 && datadir.DBPath(dir) == filepath.Clean(src.Dir) {
 		cfg.Sources = []Source{{Dir: dir, WALDir: src.WALDir}}
 		return hint.New(err, "give the data directory, so that its WAL is used, too: %s", command(cfg, nil))
+	}
+	if logs := logsIn(string(memberdir.Of(src.Dir))); len(logs) == 1 && errors.Is(err, datadir.ErrNotDataDir) && src.WALDir == "" {
+		err = fmt.Errorf("%w; %s has a WAL", err, logs[0])
 	}
 	path := memberdir.Of(src.Dir).DB()
 	others := slices.DeleteFunc(slices.Clone(cfg.Sources), func(other Source) bool { return other == src })

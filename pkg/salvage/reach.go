@@ -73,15 +73,15 @@ func (e *election) checkReach(ctx context.Context, cfg Config) error {
 	if e.endsAtLostEntries() {
 		return e.noteLaterWrites(ctx, furthest)
 	}
-	e.draft.discard()
-	e.draft = draft{}
+	e.discardDraft()
 	fromLogAlone := w.db == "" && furthest.own.dbErr != nil
 	dbHasUnloggedWrites := furthest.reachedIndex <= last && furthest.reachedRevision > revision
 	if fromLogAlone && dbHasUnloggedWrites && !cfg.AllowDataLoss {
 		// For example, etcd was started on a copied db without a log, and has begun a new one.
 		return hint.New(fmt.Errorf("%w; the WAL alone only leads to revision %d, and the database has %d",
 			furthest.own.dbErr, revision, furthest.reachedRevision),
-			"if etcd has served this database, restore it without the WAL: %s", restoreCommand(furthest.own.db))
+			"if the database was replaced, use only the WAL: %s\nif etcd has served this database, restore it without the WAL: %s",
+			w.logOnlyCommand(cfg), restoreCommand(furthest.own.db))
 	}
 	why := fmt.Errorf("%.0wthe replay ends at revision %d, but a page of %s has %d",
 		snapshot.ErrCorrupt, revision, furthest.own.db, furthest.reach.Revision)
@@ -90,6 +90,13 @@ func (e *election) checkReach(ctx context.Context, cfg Config) error {
 	}
 	w.dbErr = why
 	return nil
+}
+
+// discardDraft removes the result of a replay on a database that has turned out to be unusable.
+func (e *election) discardDraft() {
+	e.draft.discard()
+	e.draft = draft{}
+	e.later = nil
 }
 
 // noteLaterWrites sets e.later to the writes on the pages of a member that the draft lacks.
@@ -119,6 +126,8 @@ func (e *election) uncompared() *schema.Loss {
 		return nil
 	case w.recreated != nil && w.db == w.own.db:
 		return w.recreated
+	case w.origin.Doubt != "":
+		return w.origin.Loss(w.revision)
 	case e.equalDBs > 0, w.applied() <= w.log.LastIndex:
 		return nil
 	}

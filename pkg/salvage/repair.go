@@ -58,8 +58,10 @@ func (e *election) repair(ctx context.Context, cfg Config) error {
 	if err := remains.ReadLog(ctx, w.logForRepair()); err != nil {
 		return addHint(err)
 	}
-	if err := addOlder(ctx, remains, cfg.Base); err != nil {
-		return err
+	if !e.baseIsOwn {
+		if err := addOlder(ctx, remains, cfg.Base); err != nil {
+			return err
+		}
 	}
 	var err error
 	if w.reachedIndex, err = remains.Reached(w.reachedIndex); err != nil {

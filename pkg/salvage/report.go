@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 
@@ -128,7 +129,7 @@ func (e *election) report(cfg Config) *Report {
 		Unproven:       last - e.proven,
 		Tail:           cfg.Tail,
 		Lost:           e.lost(),
-		Notes:          e.notes(),
+		Notes:          e.notes(cfg),
 		ComparedFrom:   e.winner.comparedFrom,
 		EqualDBs:       e.equalDBs,
 		Base:           Base{e.winner.db, e.winner.applied(), e.winner.revision, e.winner.db == e.winner.own.db},
@@ -201,7 +202,7 @@ func (e *election) directory(m *member) Directory {
 		MemberID: strconv.FormatUint(m.log.MemberID, 16), Name: e.winner.name(m.log.MemberID),
 		Term: term, LastIndex: index,
 		CommitIndex: m.commit(), ConsistentIndex: m.own.applied(), Revision: m.own.revision,
-		Vote: e.voter(m) && m.noVote == "", Winner: m == e.winner, Sound: m.intact() && e.dispute == "", Why: e.why(m),
+		Vote: e.voter(m) && m.noVote == "", Winner: m == e.winner, Sound: m.intact() && e.dispute == "" && m.origin.Doubt == "", Why: e.why(m),
 	}
 }
 
@@ -255,7 +256,7 @@ func (e *election) knownBeyond(index uint64) uint64 {
 	return highest
 }
 
-func (e *election) notes() []string {
+func (e *election) notes(cfg Config) []string {
 	notes := []string{}
 	for _, m := range e.members {
 		if m.log.Torn {
@@ -276,6 +277,16 @@ func (e *election) notes() []string {
 		if m.own.dbErr != nil && (e.repaired == nil || m != e.winner) {
 			notes = append(notes, fmt.Sprintf("%s: its database cannot be used, only its WAL: %v", m.Dir, m.own.dbErr))
 		}
+		if cfg.Base == "" {
+			notes = append(notes, m.found...)
+		}
+		notes = append(notes, m.otherLogs()...)
+	}
+	if w := e.winner; logcheck.SinceEmpty(w.log) && (w.origin.Doubt != "" || w.origin.Unrelated) {
+		notes = append(notes, "if the database was replaced, use only the WAL: "+w.logOnlyCommand(cfg))
+	}
+	if e.filtered != "" {
+		notes = append(notes, e.filtered)
 	}
 	if e.dispute != "" {
 		notes = append(notes, e.dispute)

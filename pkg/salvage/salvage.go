@@ -100,7 +100,13 @@ func prepare(ctx context.Context, cfg Config) (*election, error) {
 	}
 	e, err := elect(ctx, cfg)
 	if err == nil {
+		err = e.checkFiltered(ctx)
+	}
+	if err == nil {
 		err = e.checkReach(ctx, cfg)
+	}
+	if err == nil {
+		err = e.checkShift(ctx, cfg)
 	}
 	if err == nil && e.needsRepair() {
 		err = e.repair(ctx, cfg)

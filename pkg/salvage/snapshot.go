@@ -40,7 +40,11 @@ func salvageWithoutLog(ctx context.Context, cfg Config, err error) (*Report, err
 		return nil, err
 	}
 	cfg.Sources = []Source{{Dir: memberdir.Of(cfg.Sources[0].Dir).DB()}}
-	return salvageFile(ctx, cfg)
+	r, fileErr := salvageFile(ctx, cfg)
+	if r != nil && errors.Is(err, ErrConflict) {
+		r.Notes = append(r.Notes, fmt.Sprintf("the WAL is not used: %v", err))
+	}
+	return r, fileErr
 }
 
 // salvageFile rebuilds a database that has no log. It only examines it if cfg.Output is "".

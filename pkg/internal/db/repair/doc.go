@@ -12,4 +12,7 @@
 //
 // If no root passes these steps, the package guesses (orphans.go, guess.go, guesser.go), and describes the
 // loss (loss.go).
+//
+// A restore can leave a database next to the log of another history (origin.go), and leaves of that history in
+// its free pages (stray.go).
 package repair

@@ -123,6 +123,7 @@ func (p *Plan) keepExact(done replayed) {
 			rec.garbled = false
 		}
 	}
+	p.garbleStrays()
 	p.findMalformed()
 	for _, at := range p.roots {
 		at.tree = nil

@@ -28,7 +28,14 @@ func (r *Remains) guess(ctx context.Context, roots []*root, to uint64, final boo
 	p.holes = t.holes
 	p.adoptOrphans()
 
-	if final || !p.cutForReplay() {
+	origin := r.origin(p.root)
+	if r.shifted {
+		origin.Doubt = shiftDoubt
+	}
+	if origin.Doubt != "" {
+		p.doubt("%s", origin.Doubt)
+	}
+	if final || !p.cutForReplay(origin.Repeats) {
 		p.final = true
 		p.keysAt = max(to, p.root.index)
 	}
@@ -41,7 +48,7 @@ func (r *Remains) guess(ctx context.Context, roots []*root, to uint64, final boo
 	} else if err != nil {
 		return nil, err
 	}
-	p.unconfirmed = contradictsLog || t.stale || r.lacksLogFor(p.root)
+	p.unconfirmed = contradictsLog || t.stale || origin.Doubt != "" || r.lacksLogFor(p.root)
 
 	if r.log.Log != nil && len(p.holes) > 0 {
 		aheadOfLog := p.keysAt > r.log.last // so compare could not look for missing changes
@@ -119,10 +126,10 @@ func (r *Remains) estimateCompaction() (compacted int64) {
 // nothing, if there is no such entry.
 //
 // It prefers the last anchor (a revision whose entry is known) before the first hole that the replay can fill.
-// Otherwise it cuts at the end of the root's tree.
-func (p *Plan) cutForReplay() bool {
+// Otherwise it cuts at the end of the root's tree. aheadOfIndex is set if that tree has writes of later entries.
+func (p *Plan) cutForReplay(aheadOfIndex bool) bool {
 	latestCut := p.root.index
-	if !p.log.continues(p.root) { // the replay cannot begin at the root, but it may at a later anchor
+	if aheadOfIndex || !p.log.continues(p.root) { // the replay cannot begin at the root, but it may at a later anchor
 		latestCut = p.to
 	}
 	for _, hole := range p.holes {

@@ -32,6 +32,8 @@ type summary struct {
 
 	anchors  []anchor // in order
 	changes  []uint64 // entries that can change keys or leases, in order
+	writes   []uint64 // entries that can put or delete keys, in order
+	updates  []update // in order
 	rules    []rule   // in order
 	leases   map[int64]*leaseLog
 	puts     puts
@@ -109,6 +111,9 @@ func (s *summary) add(index uint64, r *pb.InternalRaftRequest) {
 		s.compacted = r.Compaction.Revision
 	case changesKeys(r):
 		s.changes = append(s.changes, index)
+		if len(logentry.Operations(r)) > 0 {
+			s.writes = append(s.writes, index)
+		}
 		s.addLease(index, r)
 		if r.Header.GetUsername() != "root" {
 			s.lastByUser = index
@@ -143,6 +148,9 @@ func (r *Remains) addPut(all puts, index uint64, put *pb.PutRequest, expected in
 	}
 	if expected < maxRevision {
 		r.log.expected = max(r.log.expected, expected)
+	}
+	if expected >= 0 && expected < maxRevision {
+		r.log.updates = append(r.log.updates, update{index, w.key, expected})
 	}
 	// Many clients try to create the same key at each start. An object of Kubernetes gets a new UID each time.
 	unique := len(txn.GetCompare()) == 0 || expected > 0 || schema.IsObject(put.Value)

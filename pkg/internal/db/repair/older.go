@@ -70,6 +70,5 @@ func (r *Remains) precedesLog(older *root) bool {
 	if older.index <= r.log.last || len(r.log.puts.entry) == 0 {
 		return false
 	}
-	wholeLog := r.log.first <= 1 || beginsWithRestore(r.log.Info)
-	return wholeLog && !slices.ContainsFunc(r.follow(older).records, logged)
+	return r.log.hasBeginning() && !slices.ContainsFunc(r.follow(older).records, logged)
 }

@@ -59,6 +59,8 @@ type Goal struct {
 func (r *Remains) Try(ctx context.Context, goal Goal, replay func(*Plan) error) error {
 	r.keepLater = goal.KeepLater
 	return r.guard(func() error {
+		r.undoRaise()
+		r.handleStrays()
 		r.findMalformed()
 		roots := r.roots()
 		r.dropStaleTops(roots)
@@ -238,8 +240,11 @@ func (p *Plan) cut(a anchor) {
 	p.keysAt = a.index
 }
 
-// keepWholeTree keeps all records of the root. It returns false if some are unknown.
+// keepWholeTree keeps all records of the root. It returns false if some are unknown, or may not belong to its index.
 func (p *Plan) keepWholeTree() bool {
+	if p.origin(p.root).Doubt != "" {
+		return false
+	}
 	own := p.follow(p.root)
 	t := p.filled(p.root, p.roots)
 	p.kept = t.records

@@ -50,6 +50,9 @@ func CheckDir(ctx context.Context, dir, walDir string) error {
 			return err
 		}
 		log := readableLog(walDir, info)
+		if err := checkNotRestored(ctx, db, log); err != nil {
+			return err
+		}
 		err := checkWith(ctx, db, log)
 		if !errors.Is(err, snapshot.ErrCorrupt) {
 			return err
@@ -60,6 +63,16 @@ func CheckDir(ctx context.Context, dir, walDir string) error {
 		}
 		return checkWith(ctx, db, readableLog(walDir, Since(info, applied)))
 	})
+}
+
+// checkNotRestored returns [Origin.Restored].
+func checkNotRestored(ctx context.Context, db *snapshot.File, log *Log) error {
+	facts, err := db.Facts()
+	if err != nil {
+		return err
+	}
+	origin, err := ReadOrigin(ctx, db.Name(), log, facts.ConsistentIndex)
+	return cmp.Or(err, origin.Restored)
 }
 
 // checkWith compares a database whose structure is intact with a log that has no damage.

@@ -89,8 +89,10 @@ func (r *Remains) highestWritten() (written, highest int64) {
 	last, _ := r.log.anchorBefore(maxRevision, r.log.last)
 	written = last.revision
 	for _, n := range r.nodes() {
-		if n.intact && n.records != nil {
-			highest = max(highest, n.last().main)
+		for _, rec := range n.records {
+			if n.intact && rec.key != 0 { // a restore raises the revision with a record that has no key
+				highest = max(highest, rec.main)
+			}
 		}
 	}
 	switch {

@@ -166,6 +166,10 @@ func (p *Plan) confirm(done replayed) error {
 	if seen > done.revision && p.to >= p.log.last {
 		return fmt.Errorf("%w: it ends at revision %d, before %d", ErrRefuted, done.revision, seen)
 	}
+	if !p.guessed && p.origin(p.root).MayShift && p.expectsShifted(p.to, done.records) {
+		p.shifted = true
+		return fmt.Errorf("%w: %s", ErrRefuted, shiftDoubt)
+	}
 	from := p.revision()
 	for rec := range p.records() {
 		if rec.main > from {

@@ -18,7 +18,10 @@ type Remains struct {
 	older *file // an intact snapshot that the log does not reach; nil: none
 	log   summary
 
-	disputed []keyID // copies have different values, and none has a majority
+	disputed []keyID   // copies have different values, and none has a majority
+	strays   []*record // may have come with the snapshot of a restore, see handleStrays
+
+	shifted bool // a replay has not led to the revisions that clients have seen
 
 	keepLater bool  // see Goal
 	exact     *root // the state at the end of a damaged log, without a file; nil: not known

@@ -1,0 +1,400 @@
+package salvage
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
+)
+
+// swapLife is the life of a real member, with the databases that a user can put into its directory afterwards.
+type swapLife struct {
+	c     *etcdtest.Cluster
+	dir   string // as the member has left it
+	want  map[string]string
+	begin string // how its WAL begins: "empty", purgedBegin, or one of the origins
+
+	foreign []byte // snapshot of an earlier cluster with the same IDs
+	before  []byte // snapshot from before the one that the member was restored from
+	backup  []byte // snapshot from the middle of the WAL
+}
+
+// purgedBegin stands for a WAL that has lost its first segment.
+const purgedBegin = "purged"
+
+// liveForSwap runs a member whose updates depend on exact revisions. With raftSnapshots, etcd does not start on an old database.
+func liveForSwap(t *testing.T, version etcdtest.Version, begin string, raftSnapshots bool) *swapLife {
+	t.Helper()
+	flags := []string{"--unsafe-no-fsync"}
+	if raftSnapshots {
+		flags = append(flags, "--snapshot-count=10")
+	}
+	c := etcdtest.New(t, etcdtest.Config{Version: version, Fresh: "the WAL must have its beginning"})
+	m := c.Members[0]
+	l := &swapLife{c: c, begin: begin, want: map[string]string{}}
+	a := &application{t: t}
+	write := func(prefix string, n int) []byte {
+		for i := range n {
+			send(t, a.client, set(fmt.Sprint(prefix, i), prefix))
+		}
+		db := a.save()
+		return db[:len(db)-snapshot.TrailerSize]
+	}
+
+	restart(t, c, a, flags...)
+	l.foreign = write("foreign", 6)
+	c.Kill(t)
+	kit.Must(t, os.RemoveAll(m.DataDir))
+	restart(t, c, a, flags...)
+	if begin == purgedBegin {
+		l.before = write("ancient", 2)
+		write("old", 8)
+	} else if begin != "empty" {
+		l.before = write("ancient", 2)
+		first := write("old", 8)
+		c.Kill(t)
+		restoreAs(t, c, begin, first)
+		restart(t, c, a, flags...)
+	}
+
+	start, err := a.client.Status(t.Context(), m.ClientURL)
+	kit.Must(t, err)
+	l.backup = write("setting", 3)
+	for _, value := range []string{"old", "new"} {
+		for _, key := range names(6) {
+			var revision int64
+			found, err := a.client.Get(t.Context(), key)
+			if kit.Must(t, err); len(found.Kvs) > 0 {
+				revision = found.Kvs[0].ModRevision
+			}
+			send(t, a.client, swap([]byte(key), revision, putOp(set(key, value).Put)))
+		}
+	}
+	for _, kv := range c.Keys(t, 0) {
+		l.want[string(kv.Key)] = string(kv.Value)
+	}
+	a.save()
+	c.Kill(t)
+
+	l.dir = m.DataDir
+	if begin == purgedBegin {
+		l.dir = logAfter(t, m, start.RaftIndex).Write(t)
+		overwrite(t, datadir.DBPath(l.dir), inUse(t, datadir.DBPath(m.DataDir)))
+		return l
+	}
+	for _, spare := range glob(t, datadir.WALDir(l.dir), "*.tmp") {
+		remove(t, spare)
+	}
+	path, log := segment(t, l.dir, 0)
+	kit.Must(t, os.Truncate(path, int64(end(log)/pageSize+16)*pageSize)) // each salvage reads the zeros
+	return l
+}
+
+// restored returns the database that a restore makes of a snapshot. etcdutl keeps the IDs of a cluster with its default token,
+// and our restore those of a cluster that it has restored.
+func (l *swapLife) restored(t *testing.T, origin string, db []byte) []byte {
+	t.Helper()
+	restoreAs(t, l.c, origin, db)
+	dir := l.c.Members[0].DataDir
+	content, err := os.ReadFile(datadir.DBPath(dir))
+	kit.Must(t, err, os.RemoveAll(dir))
+	return content
+}
+
+// TestSwappedDatabase puts other databases next to the WAL of a real member, with and without a start of etcd on the result.
+func TestSwappedDatabase(t *testing.T) {
+	t.Parallel()
+	need.Long(t)
+	begins := []string{"empty", "etcdutl", "restored", purgedBegin}
+	for _, n := range sample.Of(t, 5, sample.Numbers(0, 31)) {
+		version := etcdtest.Servers()[n/8]
+		begin := begins[n%4]
+		raftSnapshots := n/4%2 == 0
+		t.Run(fmt.Sprint(n, " ", version, " ", begin), func(t *testing.T) {
+			t.Parallel()
+			l := liveForSwap(t, version, begin, raftSnapshots)
+			own, err := os.ReadFile(datadir.DBPath(l.dir))
+			kit.Must(t, err)
+			dbs := map[string][]byte{"own": own, "backup": l.backup, "foreign": l.foreign}
+			for _, origin := range []string{"etcdutl", "restored", "restored, raised"} {
+				dbs["backup, "+origin] = l.restored(t, origin, l.backup)
+				dbs["foreign, "+origin] = l.restored(t, origin, l.foreign)
+				if l.before != nil {
+					dbs["before, "+origin] = l.restored(t, origin, l.before)
+				}
+			}
+
+			for name, db := range dbs {
+				dir := cloneDir(t, l.dir)
+				overwrite(t, datadir.DBPath(dir), db)
+				sound := name == "own" || name == "backup"
+				logHasAll := begin == "empty" && strings.HasPrefix(name, "backup")
+				l.judge(t, name, dir, sound || logHasAll)
+				(&disk{version: version}).startEtcd(t, dir)
+				l.judge(t, name+", started", dir, sound)
+			}
+		})
+	}
+}
+
+// judge checks that only a right result is called complete, and that the user can get all keys of a WAL that began empty.
+func (l *swapLife) judge(t *testing.T, name, dir string, wantComplete bool) {
+	t.Helper()
+	for _, consent := range []bool{false, true} {
+		cfg := Config{Sources: sources(dir), Output: filepath.Join(t.TempDir(), "s.db"), AllowDataLoss: consent, AllowPartial: consent, Tail: TailInclude}
+		r, err := Run(t.Context(), cfg)
+		complete := err == nil && r.Complete
+		right := err == nil && maps.Equal(keys(t, cfg.Output), l.want)
+		t.Logf("%s, consent %t: complete %t, right %t, error %.150v", name, consent, complete, right, fmt.Sprint(err))
+		if complete && !right {
+			t.Errorf("%s is called complete, but has %v: %+v", name, keys(t, cfg.Output), r)
+		}
+		if wantComplete && !complete {
+			t.Errorf("%s is not complete: %v, %+v", name, err, r)
+		}
+		if ownHistory := strings.HasPrefix(name, "backup") && !strings.HasSuffix(name, "started"); ownHistory && consent && !right {
+			t.Errorf("%s does not give all keys: %v, %+v", name, err, r)
+		}
+		if complete {
+			return
+		}
+		advice := hint.Of(err) + fmt.Sprint(cmp.Or(r, &Report{}).Notes)
+		if l.begin == "empty" && !consent && !strings.Contains(advice, "use only the WAL") {
+			t.Errorf("%s: the WAL is not offered: %v, %s", name, err, advice)
+		}
+	}
+}
+
+// TestNewLogNextToDatabase deletes the WAL of a restored member before its start. etcd begins a new one, and serves the database.
+func TestNewLogNextToDatabase(t *testing.T) {
+	t.Parallel()
+	c := alone(8, 8)
+	c.keys = names(20)
+	dir := c.make(t)
+	kit.Must(t, repair.CheckDir(t.Context(), dir, ""))
+	if r, _ := salvaged(t, Config{Sources: sources(dir)}); !r.Complete || r.Keys != 27 {
+		t.Errorf("%+v", r)
+	}
+}
+
+// restoredFrom returns the directory of the only member of a new cluster, whose database has the first puts of its WAL, and the
+// index that a restore sets.
+func restoredFrom(t *testing.T, puts, member uint64) string {
+	t.Helper()
+	c := alone(1+puts, 9)
+	c.voters = []uint64{member}
+	c.term = 1
+	dir := c.make(t)
+	setConsistentIndex(t, dir, 1)
+	return dir
+}
+
+func TestRestoredNextToOldLog(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ puts, member uint64 }{{1, 1}, {3, 1}, {3, 7}} {
+		dir := restoredFrom(t, c.puts, c.member)
+		if r, _ := salvaged(t, Config{Sources: sources(dir)}); !r.Complete || r.Revision != 9 || r.Directories[0].Sound {
+			t.Errorf("%+v: %+v", c, r)
+		}
+		if err := repair.CheckDir(t.Context(), dir, ""); !errors.Is(err, snapshot.ErrCorrupt) {
+			t.Errorf("%+v: the check of status returns %v", c, err)
+		}
+	}
+}
+
+func TestRestoredBase(t *testing.T) {
+	t.Parallel()
+	dir := alone(9, 9).make(t)
+	remove(t, datadir.DBPath(dir))
+	if _, err := fails(t, Config{Sources: sources(dir), Base: datadir.DBPath(restoredFrom(t, 3, 1))}, ErrConflict); !hinted(err) {
+		t.Errorf("%v", err)
+	}
+}
+
+// TestBothHalvesAreOffered runs the commands for the database of another cluster.
+func TestBothHalvesAreOffered(t *testing.T) {
+	t.Parallel()
+	c := alone(1, 9)
+	c.voters = []uint64{7}
+	c.keys = names(3)
+	dir := c.make(t)
+	_, err := fails(t, Config{Sources: sources(dir)}, ErrConflict)
+	if !strings.Contains(fmt.Sprint(err), "at revision 4, and the WAL has 8 writes") {
+		t.Errorf("%v", err)
+	}
+	if want := "mkdir -p wal-only/snap && etcdctl-snapshot-x salvage wal-only," + datadir.WALDir(dir); !strings.Contains(hint.Of(err), want) {
+		t.Errorf("the hint is %q", hint.Of(err))
+	}
+
+	empty := t.TempDir()
+	kit.Must(t, os.Mkdir(filepath.Join(empty, "snap"), 0o700))
+	if r, _ := salvaged(t, Config{Sources: []Source{{Dir: empty, WALDir: datadir.WALDir(dir)}}}); !r.Complete || r.Keys != 8 {
+		t.Errorf("only the WAL: %+v", r)
+	}
+	if r, _ := salvaged(t, Config{Sources: sources(dir), AllowDataLoss: true}); r.Keys != 3 || !strings.Contains(fmt.Sprint(r.Notes), "the WAL is not used") {
+		t.Errorf("only the database: %+v", r)
+	}
+}
+
+// TestOldDatabaseNextToNewLog has a database with the same IDs that is far ahead of a WAL with other writes.
+func TestOldDatabaseNextToNewLog(t *testing.T) {
+	t.Parallel()
+	c := alone(500, 9)
+	c.keys = names(3)
+	c.skips = true
+	if r := examined(t, c.make(t)); r.Complete || !strings.Contains(fmt.Sprint(r.Notes), "use only the WAL") {
+		t.Errorf("%+v", r)
+	}
+}
+
+// TestWrongExpectationsAfterRestore has a sound, restarted member whose clients expect revisions from before the restore.
+// Once they update a key that they have written since, its revisions are confirmed.
+func TestWrongExpectationsAfterRestore(t *testing.T) {
+	t.Parallel()
+	c := crafted{member: 1, voters: []uint64{1}, applied: 1, term: 1, keys: names(3), log: log(fresh(1), founded(1)[2:])}
+	for i := range uint64(6) {
+		c.log = append(c.log, request(2, 2+i, swap([]byte("key0"), 500+int64(i), putOp(set("key0", "stale").Put))))
+	}
+	c.log = append(c.log, request(2, 8, set("a", "1")), request(2, 9, swap([]byte("a"), 5, putOp(set("a", "2").Put))), entry(3, 10, nil), state(3, 10))
+	if r, values := anyway(t, c.make(t)); !r.Complete || values["a"] != "2" {
+		t.Errorf("%v: %+v", values, r)
+	}
+}
+
+// TestRenamedFiles has an old member whose database or WAL has got another name.
+func TestRenamedFiles(t *testing.T) {
+	t.Parallel()
+	var all requests
+	for _, name := range names(40) {
+		all = append(all, set(name, strings.Repeat(name, 50)))
+	}
+	intact := aged(t, 1, having(all, all[30:]))
+	moved := func(t *testing.T, to string) (dir, path string) {
+		dir = cloneDir(t, intact)
+		path = filepath.Join(dir, to)
+		db := inUse(t, datadir.DBPath(dir))
+		clear(db[:2*pageSize])
+		kit.Must(t, os.MkdirAll(filepath.Dir(path), 0o700))
+		remove(t, datadir.DBPath(dir))
+		overwrite(t, path, db)
+		return dir, path
+	}
+
+	for _, to := range []string{"member/snap/db.bak", "member/snap.old/db", "member/broken", "broken.db"} {
+		t.Run(to, func(t *testing.T) {
+			dir, path := moved(t, to)
+			r, _ := salvaged(t, Config{Sources: sources(dir), Tail: TailInclude})
+			if r.Keys != 40 || r.Loss != nil || !strings.Contains(fmt.Sprint(r.Notes), path+" is used") {
+				t.Errorf("%+v", r)
+			}
+		})
+	}
+	t.Run("as base", func(t *testing.T) {
+		dir, path := moved(t, "far/away/db")
+		if r, _ := salvaged(t, Config{Sources: sources(dir), Base: path, Tail: TailInclude}); r.Keys != 40 || r.Loss != nil {
+			t.Errorf("%+v", r)
+		}
+	})
+	t.Run("foreign", func(t *testing.T) {
+		dir, _ := moved(t, "far/away/db")
+		path := datadir.DBPath(dir) + ".bak"
+		overwrite(t, path, inUse(t, datadir.DBPath(alone(9, 9).make(t))))
+		r, values := anyway(t, dir)
+		if len(values) != 10 || !strings.Contains(fmt.Sprint(r.Notes), path+" also has keys") {
+			t.Errorf("%+v", r)
+		}
+	})
+	t.Run("member", func(t *testing.T) {
+		dir := alone(1, 1).make(t)
+		old := filepath.Join(dir, "member.bak")
+		kit.Must(t, os.Rename(filepath.Join(cloneDir(t, intact), "member"), old))
+		if r := examined(t, dir); !strings.Contains(fmt.Sprint(r.Notes), old+" also has data") {
+			t.Errorf("%+v", r)
+		}
+	})
+	t.Run("WAL", func(t *testing.T) {
+		dir := cloneDir(t, intact)
+		old := datadir.WALDir(dir) + ".bak"
+		kit.Must(t, os.Rename(datadir.WALDir(dir), old))
+		if _, err := fails(t, Config{Sources: sources(dir)}, datadir.ErrNotDataDir); !strings.Contains(fmt.Sprint(err), old) {
+			t.Errorf("%v", err)
+		}
+		crafted{member: 1, log: fresh(1, 2, 3)}.makeLog(t, datadir.WALDir(dir))
+		if r := examined(t, dir); !strings.Contains(fmt.Sprint(r.Notes), old) {
+			t.Errorf("next to a new WAL: %+v", r)
+		}
+	})
+}
+
+// TestFilteredLog has a WAL as etcdctl backup leaves it: without members and writes. A new cluster without writes is no error.
+func TestFilteredLog(t *testing.T) {
+	t.Parallel()
+	filtered := crafted{member: 1, log: log(fresh()[:1], one(entry(2, 1, nil), state(2, 1)))}.make(t)
+	remove(t, datadir.DBPath(filtered))
+	_, err := fails(t, Config{Sources: sources(filtered), Tail: TailInclude}, os.ErrNotExist)
+	if !strings.Contains(fmt.Sprint(err), "--with-v3") || !hinted(err) {
+		t.Errorf("%v", err)
+	}
+
+	unused := alone(1, 1).make(t)
+	remove(t, datadir.DBPath(unused))
+	if r, _ := salvaged(t, Config{Sources: sources(unused)}); !r.Complete {
+		t.Errorf("%+v", r)
+	}
+}
+
+// TestStrayLeaves gives a restored member the free pages of a busy snapshot, and damages its database.
+func TestStrayLeaves(t *testing.T) {
+	t.Parallel()
+	member := func(prefix string, writes uint64, size int) string {
+		c := crafted{member: 1, voters: []uint64{1}, applied: 1 + writes, term: 2, keys: names(200)}
+		c.log = log(fresh(1), founded(1)[2:])
+		for i := range writes {
+			c.log = append(c.log, request(2, 2+i, set(fmt.Sprint(prefix, i), strings.Repeat("x", size))), state(2, 2+i))
+		}
+		dir := c.make(t)
+		setConsistentIndex(t, dir, c.applied) // so that both meta pages lead to all keys
+		return dir
+	}
+	busy := inUse(t, datadir.DBPath(member("after", 20, 900)))
+	for page := range slices.Chunk(busy, pageSize) {
+		if bytes.Contains(page, []byte(schema.AuthRolesBucket)) { // a crafted root can have keys without their index
+			clear(page)
+		}
+	}
+	for name, c := range map[string]struct {
+		writes   uint64
+		size     int
+		complete bool
+	}{"no write": {0, 1, false}, "one write": {1, 1, false}, "three writes": {3, 1, true}, "same sizes": {3, 900, false}} {
+		t.Run(name, func(t *testing.T) {
+			dir := member("newer", c.writes, c.size)
+			addFreePages(t, dir, busy)
+			db, err := os.ReadFile(datadir.DBPath(dir))
+			kit.Must(t, err)
+			clear(layout(db).root())
+			overwrite(t, datadir.DBPath(dir), db)
+
+			r, values := anyway(t, dir)
+			if len(values) != 200+int(c.writes) || values["after19"] != "" || r.Complete != c.complete {
+				t.Errorf("%d keys: %+v, %+v", len(values), r, r.Loss)
+			}
+		})
+	}
+}
