@@ -207,7 +207,8 @@ func (r *recovering) applyAll(ctx context.Context) error {
 			return err
 		}
 		if r.report.Outcome != "" {
-			return r.checkQuota(ctx)
+			r.warnOfQuota(ctx)
+			return nil
 		}
 		done = append(done, next)
 	}

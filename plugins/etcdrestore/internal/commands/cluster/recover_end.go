@@ -88,24 +88,25 @@ func (r *recovering) newerBackupSteps(plane *topology.ControlPlane) []string {
 	}
 }
 
-// checkQuota withdraws the success of a restore whose database is nearly full, because the command check would fail.
-func (r *recovering) checkQuota(ctx context.Context) error {
+// warnOfQuota adds a warning to the report of a complete restore whose database is nearly full.
+func (r *recovering) warnOfQuota(ctx context.Context) {
 	wasLarge := slices.ContainsFunc(r.latest.Nodes, func(n topology.Node) bool { return n.Report != nil && n.Report.Data.QuotaUse > 0.5 })
 	if r.report.Outcome != outcomeRecovered || !wasLarge {
-		return nil
+		return
 	}
+
 	next, err := r.await(ctx, fleet.SurveyRequest{}, 0, func(*remedy.Remedy) bool { return true })
 	if err != nil {
 		r.Say("warning: the size of the restored database is not known: %v", err)
-		return nil
+		return
 	}
 	if next.Kind != remedy.Compact {
-		return nil
+		return
 	}
-	r.report.State = next.Plane.Verdict.State
-	r.report.Message = "The restore is complete, but the database is close to its quota."
-	compact := []string{"# to compact and defragment it:", r.Command("recover" + listFlag("exclude-node", r.ExcludeNode))}
-	return r.handOver(append(compact, r.report.Next...)...)
+
+	r.report.Warning = fullDatabase(next.Plane)
+	compact := []string{"# to compact and defragment the database:", r.Command("recover" + listFlag("exclude-node", r.ExcludeNode))}
+	r.report.Next = append(compact, r.report.Next...)
 }
 
 func (r *recovering) checkCommand() string {

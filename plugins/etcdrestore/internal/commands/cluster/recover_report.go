@@ -31,6 +31,7 @@ type recoveryReport struct {
 
 	Problems []topology.Finding `json:"problems,omitempty"`     // that remain, as in status
 	Runbook  string             `json:"runbook,omitempty"`      // page of the manual for what remains
+	Warning  string             `json:"warning,omitempty"`      // about the cluster after a complete restore
 	Kubectl  string             `json:"kubectlError,omitempty"` // why your kubeconfig does not reach the cluster that works
 
 	Restore *clusterResult `json:"restore,omitempty"` // as run prints it
@@ -60,6 +61,7 @@ func (r recoveryReport) Words() string {
 		p.Fact("Action:", "%s", page.Shorten(strings.TrimPrefix(last.Does, last.before), 135))
 	}
 	printOpenChecks(&p, r.Check)
+	p.Fact("Warning:", "%s", r.Warning)
 	p.Fact("Warning:", "%s", clip(page.Prefixed("kubectl fails: ", r.Kubectl), 3*(page.Columns-page.LabelWidth)))
 	p.Fact("Runbook:", "%s", r.Runbook)
 	if len(r.Next) > 0 {
