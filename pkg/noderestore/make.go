@@ -235,10 +235,8 @@ func identify(ctx context.Context, f *snapshot.File, skipHashCheck bool) (Snapsh
 	if err != nil {
 		return Snapshot{}, err
 	}
-	s := Snapshot{
-		Path: path, Size: f.Size(), SHA256: sum,
-		Taken: snapshottime.Of(f, info), SkipHashCheck: skipHashCheck && !f.HasTrailer(),
-	}
+	s := Snapshot{Path: path, Size: f.Size(), SHA256: sum, SkipHashCheck: skipHashCheck && !f.HasTrailer()}
+	s.Taken, s.Undated = snapshottime.Of(f, info)
 	s.DataDir, s.Kubernetes = noted(ctx, f)
 	if facts, err := f.Facts(); err == nil { // callers that need the facts report the error
 		for _, m := range facts.Members {
@@ -256,7 +254,8 @@ func TakenAt(path string, info fs.FileInfo) time.Time {
 		return info.ModTime().UTC().Truncate(time.Second)
 	}
 	defer f.Close()
-	return snapshottime.Of(f, info)
+	taken, _ := snapshottime.Of(f, info)
+	return taken
 }
 
 // minRaise is the minimum by which a restore raises the revision: a million for each second since the

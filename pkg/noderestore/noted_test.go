@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/archive/statefile"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -42,15 +43,24 @@ func TestNotedDataDir(t *testing.T) {
 func TestTakenAt(t *testing.T) {
 	t.Parallel()
 	renewed := time.Date(2026, 11, 26, 12, 0, 0, 0, time.UTC)
+	archived := renewed.Add(time.Minute)
 	copied := renewed.Add(time.Hour)
-	for want, last := range map[time.Time][]fixture.Value{renewed: {fixture.Lease(renewed)}, copied: nil} {
-		path := filepath.Join(t.TempDir(), "s.db")
-		kit.Must(t, fixture.Write(path, fixture.Options{Keys: 10, Bytes: 1 << 16, Last: last}))
+	for _, c := range []struct {
+		name string
+		last []fixture.Value
+		want time.Time
+	}{
+		{"s.db", []fixture.Value{fixture.Lease(renewed)}, renewed},
+		{statefile.Name(0, archived), nil, archived},
+		{"s.db", nil, copied},
+	} {
+		path := filepath.Join(t.TempDir(), c.name)
+		kit.Must(t, fixture.Write(path, fixture.Options{Keys: 10, Bytes: 1 << 16, Last: c.last}))
 		kit.Must(t, os.Chtimes(path, copied, copied))
 		info, err := os.Stat(path)
 		kit.Must(t, err)
-		if got := TakenAt(path, info); !got.Equal(want) {
-			t.Errorf("got %s, want %s", got, want)
+		if got := TakenAt(path, info); !got.Equal(c.want) {
+			t.Errorf("got %s, want %s", got, c.want)
 		}
 	}
 }

@@ -16,8 +16,9 @@ import (
 // Outline contains the facts of a snapshot that a workstation needs besides the Decision, if the file stays on a node.
 type Outline struct {
 	Taken    time.Time          `json:"taken"`
-	Modified time.Time          `json:"modified"` // of the file
-	Members  []schema.Member    `json:"members"`  // one that has joined after the member list was written has the ID 0
+	Undated  bool               `json:"undated,omitempty"` // Taken is only the time of the file
+	Modified time.Time          `json:"modified"`          // of the file
+	Members  []schema.Member    `json:"members"`           // one that has joined after the member list was written has the ID 0
 	Machines []machines.Machine `json:"machines"`
 	Excerpt  *preflight.Excerpt `json:"excerpt"`
 	Past     *downgrade.Past    `json:"past,omitempty"` // only for a downgrade
@@ -29,7 +30,7 @@ func (o *Outline) Read(ctx context.Context, f *snapshot.File, forDowngrade bool)
 	if err != nil {
 		return err
 	}
-	o.Taken = snapshottime.Of(f, info)
+	o.Taken, o.Undated = snapshottime.Of(f, info)
 	o.Modified = info.ModTime()
 	if o.Members, err = machines.Members(ctx, f); err != nil {
 		return err

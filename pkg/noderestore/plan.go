@@ -88,7 +88,8 @@ type Snapshot struct {
 	Path          string    `json:"path"`
 	Size          int64     `json:"size"`                     // of the database, in bytes
 	SHA256        string    `json:"sha256"`                   // of the database, in hexadecimal
-	Taken         time.Time `json:"fileTime"`                 // when it was taken, according to its content; or else the time of the file
+	Taken         time.Time `json:"fileTime"`                 // when it was taken, according to its content or its archive; or else the time of the file
+	Undated       bool      `json:"undated,omitempty"`        // fileTime is only the time of the file, so the data can be older
 	Members       []string  `json:"members,omitempty"`        // IDs of the members of its cluster
 	DataDir       string    `json:"dataDir,omitempty"`        // etcd's data directory in its kubeadm-config, from which an upgrade generates the manifest
 	Kubernetes    string    `json:"kubernetes,omitempty"`     // version of Kubernetes in its kubeadm-config
@@ -198,6 +199,7 @@ func (d *Decision) Digest() (string, error) {
 	same := *d
 	same.Snapshot.Path = ""
 	same.Snapshot.Taken = time.Time{}
+	same.Snapshot.Undated = false
 	text, err := json.Marshal(same)
 	if err != nil {
 		return "", err

@@ -105,7 +105,7 @@ func TestDigest(t *testing.T) {
 		restore()
 	}
 	slices.Sort(same)
-	if diff := cmp.Diff([]string{".snapshot.fileTime", ".snapshot.path"}, same); diff != "" {
+	if diff := cmp.Diff([]string{".snapshot.fileTime", ".snapshot.path", ".snapshot.undated"}, same); diff != "" {
 		t.Errorf("fields without effect on the digest: %s", diff)
 	}
 	if again, err := plan.Decision.Digest(); again != want || err != nil {

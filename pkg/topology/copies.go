@@ -65,7 +65,7 @@ func (f Found) Copy() history.Copy {
 
 // Copy returns the facts about a snapshot.
 func (s Snapshot) Copy() history.Copy {
-	return history.OfBackup(s.Members, history.Point{Revision: s.Revision, Index: s.Index}, s.Time, s.Modified)
+	return history.OfBackup(s.Members, history.Point{Revision: s.Revision, Index: s.Index}, s.Time, s.Undated)
 }
 
 // spare is a copy that no member uses: a snapshot of the user, or a directory.

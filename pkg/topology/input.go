@@ -89,12 +89,13 @@ func (r Run) ID() string {
 // Snapshot is a file that could be restored.
 type Snapshot struct {
 	Path     string    `json:"path"`
-	Time     time.Time `json:"time"`     // of its last change
-	Revision int64     `json:"revision"` // of the last change in it
-	RaisedTo int64     `json:"-"`        // the higher revision at which a restore of it starts; 0: it was not raised
-	Members  []string  `json:"-"`        // IDs, in hexadecimal
-	Listed   []Member  `json:"-"`        // their names and peer URLs
-	Err      error     `json:"-"`        // why it cannot be read
+	Time     time.Time `json:"time"`              // of its last change
+	Undated  bool      `json:"undated,omitempty"` // time is only that of the file, so the data can be older
+	Revision int64     `json:"revision"`          // of the last change in it
+	RaisedTo int64     `json:"-"`                 // the higher revision at which a restore of it starts; 0: it was not raised
+	Members  []string  `json:"-"`                 // IDs, in hexadecimal
+	Listed   []Member  `json:"-"`                 // their names and peer URLs
+	Err      error     `json:"-"`                 // why it cannot be read
 
 	Modified time.Time `json:"-"`                 // of its file
 	Index    uint64    `json:"-"`                 // last entry of the log that it contains; 0: not known

@@ -8,6 +8,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/etcd-restore/etcd-restore/internal/db/history"
+	"github.com/etcd-restore/etcd-restore/internal/kube/snapshottime"
 )
 
 // Loss describes the revisions that a restore of a snapshot would lose.
@@ -71,7 +72,7 @@ func (c *ControlPlane) isOtherCluster(s Snapshot) bool {
 }
 
 func (c *ControlPlane) lossClause(l Loss) string {
-	name := fmt.Sprintf("snapshot %s from %s", l.Path, c.clock(l.Time))
+	name := fmt.Sprintf("snapshot %s from %s%s", l.Path, c.clock(l.Time), snapshottime.Caveat(l.Undated))
 	switch {
 	case l.Err != nil:
 		return fmt.Sprintf("snapshot %s cannot be read: %v", l.Path, l.Err)

@@ -95,18 +95,19 @@ func (c Copy) supersedes(other Copy) bool {
 	return c.Revision > other.Revision // the later history may be an etcd that has started empty
 }
 
-// outgrows reports whether a backup has the IDs of other data and a higher revision. Then only the time of its file suggests
-// another history, and a copy changes that time, too.
+// outgrows reports whether a backup has the IDs of other data and a higher revision. The other data may be from an etcd that
+// has started empty, which keeps the IDs.
 func (c Copy) outgrows(other Copy) bool {
 	return c.Place == InBackup && c.SameIDs(other) && c.Revision > other.Revision
 }
 
-// outdates reports whether a directory is from a restore after a backup, according to both its revision and its date.
+// outdates reports whether a directory is from a restore after a backup, according to its revision, and to its date if
+// the backup has one.
 func (c Copy) outdates(other Copy) bool {
 	if c.Place != InDirectory || c.GivenUp || other.Place != InBackup {
 		return false
 	}
-	return c.raisedAbove(other) && c.beganAfter(other)
+	return c.raisedAbove(other) && (other.Undated || c.beganAfter(other))
 }
 
 // follows reports whether the cluster has left the history of the other copy, and has continued in c.
@@ -118,9 +119,10 @@ func (c Copy) follows(other Copy) bool {
 	return !c.GivenUp && (restoredLater || other.AbandonedFor(c))
 }
 
-// takenAfter compares the times of two backups. A file may have the time of its download, so a raised revision counts more.
+// takenAfter compares the times of two backups. Right after a restore, the content still has the time of the restored
+// snapshot, so a raised revision counts more.
 func (c Copy) takenAfter(other Copy) bool {
-	return other.EndsBefore(c.Written) && !other.raisedAbove(c)
+	return !c.Undated && other.EndsBefore(c.Written) && !other.raisedAbove(c)
 }
 
 // raisedAbove reports whether a restore has raised the revision between the other copy and c.

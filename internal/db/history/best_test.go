@@ -33,6 +33,7 @@ func TestBest(t *testing.T) {
 		"the user's backup, in another history":   {in(InBackup, "b", 40, 1), in(InDirectory, "a", 50, 2)},
 		"a member, in another history":            {in(InMember, "b", 40, 3), in(InBackup, "a", 50, 2)},
 		"the later of two backups":                {in(InBackup, "b", 40, 3), in(InBackup, "a", 50, 2)},
+		"not a backup that was only copied later": {in(InBackup, "a", 50, 2), Copy{Place: InBackup, ClusterID: "b", Revision: 40, Undated: true, Written: hour(3)}},
 		"a backup after a restore":                {in(InBackup, "b", 50+revision.Margin, 1), in(InBackup, "a", 50, 2)},
 		"the same, with writes after the plan":    {in(InBackup, "b", 50+revision.Margin, 1), in(InBackup, "a", 65, 2)},
 		"the longer of two recent directories":    {in(InDirectory, "a", 50, 1), in(InDirectory, "b", 40, 2)},

@@ -18,7 +18,8 @@ type Copy struct {
 	Damage   Damage
 	OtherCA  bool // it has none of the nodes' CAs
 	GivenUp  bool // it is a directory that a run has replaced, or in which etcd has never started
-	Restored bool // it is a directory that has begun with a snapshot
+	Restored bool // it is a directory or a backup whose history has begun with a snapshot
+	Undated  bool // it is a backup, and Written is only the time of its file
 	Elected  bool // a majority of the logs shows that it has every acknowledged write
 
 	ClusterID string
@@ -35,18 +36,15 @@ type Copy struct {
 	Written time.Time // of its last change
 }
 
-// firstEntries is the number of raft entries after a restore within which Kubernetes renews a lease. From then on, the
-// time in a snapshot of a restored cluster counts, and not the time of its file.
-const firstEntries = 1000
-
-// OfBackup returns the copy for a snapshot. taken is the latest time in its content, and modified is the modification
-// time of its file. Right after a restore, the content still has the time of the restored snapshot, so only the file
-// shows how late it may have been taken.
-func OfBackup(members []string, at Point, taken, modified time.Time) Copy {
-	c := Copy{Place: InBackup, Members: members, Revision: at.Revision, Committed: at.Index, Began: taken, Written: taken}
-	justRestored := at.Index < firstEntries && at.Revision > int64(at.Index)
-	if justRestored && modified.After(taken) {
-		c.Began = modified
+// OfBackup returns the copy for a snapshot. If undated is true, taken is only the time of its file. A copy or a download
+// changes that time, so it shows only that the snapshot is not newer.
+func OfBackup(members []string, at Point, taken time.Time, undated bool) Copy {
+	c := Copy{
+		Place: InBackup, Undated: undated, Restored: at.FollowsRestore(),
+		Members: members, Revision: at.Revision, Committed: at.Index, Written: taken,
+	}
+	if !undated {
+		c.Began = taken
 	}
 	return c
 }
@@ -87,7 +85,16 @@ func (c Copy) SameHistory(other Copy) bool {
 	if p.Index > 0 && q.Index > 0 && !p.leadsTo(q) && !q.leadsTo(p) {
 		return false
 	}
+	if c.restoredBelow(other) || other.restoredBelow(c) {
+		return false
+	}
 	return c.SameIDs(other) && !c.wentBackFrom(other) && !other.wentBackFrom(c)
+}
+
+// restoredBelow reports whether c is a backup from after a restore, and the other copy a directory with a higher revision and
+// no sign of a restore. That directory may be the data which the restore has undone.
+func (c Copy) restoredBelow(other Copy) bool {
+	return c.Place == InBackup && c.Restored && other.Place == InDirectory && !other.Restored && other.Revision > c.Revision
 }
 
 // wentBackFrom reports whether c has begun after the end of the other copy, and has a lower revision.
@@ -124,8 +131,10 @@ func (c Copy) Ahead(other Copy) bool {
 // a risk.
 const abandonTime = 24 * time.Hour
 
-// AbandonedFor reports whether the other copy was still written long after the last change of c.
-func (c Copy) AbandonedFor(other Copy) bool { return c.EndsBefore(other.Written.Add(-abandonTime)) }
+// AbandonedFor reports whether the other copy is known to have been written long after the last change of c.
+func (c Copy) AbandonedFor(other Copy) bool {
+	return !other.Undated && c.EndsBefore(other.Written.Add(-abandonTime))
+}
 
 // Unstarted reports whether a database that has applied this entry is as a restore has written it, with one entry for each member.
 func Unstarted(index uint64, members int) bool { return index > 0 && index <= uint64(members) }

@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/revision"
 )
 
 var noon = time.Date(2026, 11, 26, 12, 0, 0, 0, time.UTC)
@@ -57,16 +59,50 @@ func TestAbandoned(t *testing.T) {
 	}
 }
 
-// A directory was last written between the time in a backup and the time of its file.
-func TestTimeOfBackup(t *testing.T) {
+// TestTimeOfFile moves the time of a backup's file from its real time into the future, as copies do. No result may change.
+func TestTimeOfFile(t *testing.T) {
+	t.Parallel()
+	type result struct{ same, wins, loses, precedes, abandoned bool }
+	const day = 24 * time.Hour
+	points := []Point{{Revision: 500, Index: 510}, {Revision: 5000, Index: 20}, {Revision: 5000 + revision.Margin, Index: 20}}
+	for _, at := range points {
+		for _, other := range copiesAround(points) {
+			compare := func(copied time.Duration) result {
+				backup := OfBackup([]string{"a"}, at, noon.Add(copied), true)
+				return result{backup.SameHistory(other), backup.beats(other), other.beats(backup), other.Precedes(backup), other.AbandonedFor(backup)}
+			}
+			for _, copied := range []time.Duration{2 * time.Hour, 9 * day} {
+				if got, want := compare(copied), compare(0); got != want {
+					t.Errorf("%+v, copied after %s, and %+v: got %+v, want %+v", at, copied, other, got, want)
+				}
+			}
+		}
+	}
+}
+
+// copiesAround returns directories and members of two clusters, whose revisions are close to those of the points.
+func copiesAround(points []Point) (all []Copy) {
+	for _, place := range []Place{InDirectory, InMember} {
+		for _, member := range []string{"a", "b"} {
+			for _, at := range points {
+				for _, more := range []int64{-20, 20} {
+					all = append(all, Copy{
+						Place: place, Members: []string{member}, Revision: at.Revision + more, Restored: at.FollowsRestore(),
+						Began: noon.Add(-time.Hour), Written: noon.Add(time.Hour),
+					})
+				}
+			}
+		}
+	}
+	return all
+}
+
+// The content of a backup shows that it is from after a restore, even if it has no time.
+func TestBackupAfterRestore(t *testing.T) {
 	t.Parallel()
 	directory := Copy{Revision: 9000, Written: noon}
-	for at, same := range map[Point]bool{
-		{Revision: 5000, Index: firstEntries - 1}: false, // it was taken right after a restore
-		{Revision: 5000, Index: firstEntries}:     true,  // the file was copied
-		{Revision: 500, Index: 510}:               true,  // the cluster was never restored
-	} {
-		if got := OfBackup(nil, at, noon.Add(-time.Hour), noon.Add(time.Hour)).SameHistory(directory); got != same {
+	for at, same := range map[Point]bool{{Revision: 5000, Index: 20}: false, {Revision: 500, Index: 510}: true} {
+		if got := OfBackup(nil, at, noon, true).SameHistory(directory); got != same {
 			t.Errorf("%+v: got %t", at, got)
 		}
 	}

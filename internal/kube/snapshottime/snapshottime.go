@@ -5,16 +5,30 @@ import (
 	"io/fs"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/archive/statefile"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
-// Of returns when a snapshot was taken, according to its content, or else the time of its file.
-func Of(f *snapshot.File, info fs.FileInfo) time.Time {
+// Of returns when a snapshot was taken, according to its content or its archive. If neither has a time, Of returns the time
+// of the file, and ofFile is true. A copy or a download changes that time, so the data can be much older.
+func Of(f *snapshot.File, info fs.FileInfo) (at time.Time, ofFile bool) {
 	if view, err := f.Keyspace(); err == nil {
 		if at := kubeobject.LastSign(view); !at.IsZero() {
-			return at
+			return at, false
 		}
 	}
-	return info.ModTime().UTC().Truncate(time.Second)
+
+	if at, archived := statefile.Until(info.Name()); archived {
+		return at, false
+	}
+	return info.ModTime().UTC().Truncate(time.Second), true
+}
+
+// Caveat returns the words that follow a time on a screen: "" unless it is only the time of a file.
+func Caveat(ofFile bool) string {
+	if ofFile {
+		return " or earlier (this is the time of the file)"
+	}
+	return ""
 }

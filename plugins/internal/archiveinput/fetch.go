@@ -18,6 +18,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcd-restore/etcd-restore/internal/archive/statefile"
 	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
 	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
@@ -389,7 +390,7 @@ func (f *Fetcher) reserve(past *archive.Past, url string) (path string, err erro
 		past.Close()
 		return "", fmt.Errorf("%s: %w", url, err)
 	}
-	path = filepath.Join(f.dir.Path, fmt.Sprintf("%d.db", len(f.pasts)))
+	path = filepath.Join(f.dir.Path, statefile.Name(len(f.pasts), past.State.Until))
 	f.pasts[path] = past
 	f.urls[path] = url
 	return path, nil

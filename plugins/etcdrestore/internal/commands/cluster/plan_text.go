@@ -58,7 +58,7 @@ func (r clusterPlanReport) Words() string {
 	r.loss.print(&p)
 	p.Section("Plan")
 	p.Fact("Run ID:", "%s", plan.ID())
-	p.Fact("Snapshot:", "%s, from %s (%s ago), db sha256 %.12s", output.Size(d.Snapshot.Size), d.Snapshot.Taken.Format(time.DateTime)+"Z", english.Period(r.now.Sub(d.Snapshot.Taken)), d.Snapshot.SHA256)
+	p.Fact("Snapshot:", "%s, from %s, db sha256 %.12s", output.Size(d.Snapshot.Size), results.SnapshotDate(d.Snapshot, r.now), d.Snapshot.SHA256)
 	p.Fact("Cluster:", "%s (new), for etcd %s", d.ClusterID, d.TargetVersion)
 	p.Fact("Excluded:", "%s", strings.Join(plan.Excluded, ", "))
 	if len(d.Destroyed) > 0 {
@@ -183,7 +183,11 @@ func (r clusterPlanReport) lost() string {
 	text := results.LostWords(&r.plan.Decision)
 	l := r.plan.Loss
 	if n, known := r.plan.Decision.Lost(); known && n > 0 && l.WindowSeconds > 0 {
-		text += fmt.Sprintf(": all writes in the %s between the snapshot and %s", english.Period(time.Duration(l.WindowSeconds)*time.Second), l.NewestTime.UTC().Format(time.DateTime)+"Z")
+		window := english.Period(time.Duration(l.WindowSeconds) * time.Second)
+		if r.plan.Decision.Snapshot.Undated {
+			window += " or more"
+		}
+		text += fmt.Sprintf(": all writes in the %s between the snapshot and %s", window, l.NewestTime.UTC().Format(time.DateTime)+"Z")
 	}
 	return text
 }

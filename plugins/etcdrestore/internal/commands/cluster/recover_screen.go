@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/effect"
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/kube/snapshottime"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/rejoin"
@@ -200,7 +201,7 @@ func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 	s.Does = s.restoreFrom(fmt.Sprintf("%s, at revision %d", what, from.Revision))
 	var lost []string
 	if from.Backup {
-		lost = append(lost, "all writes after "+dateOf(from.Time))
+		lost = append(lost, "all writes after "+dateOf(from.Time)+snapshottime.Caveat(from.Undated))
 	}
 	if s.asideText(remedy.Divergent, remedy.Loss) != "" {
 		lost = append(lost, "the writes that exist only in the data that is set aside")
@@ -245,7 +246,7 @@ func (s *screen) asideText(risks ...remedy.Risk) string {
 func describeAside(a remedy.SetAside) string {
 	switch {
 	case !a.Time.IsZero():
-		return fmt.Sprintf("%s (revision %d, %s)", a.Name, a.Revision, dateOf(a.Time))
+		return fmt.Sprintf("%s (revision %d, %s%s)", a.Name, a.Revision, dateOf(a.Time), snapshottime.Caveat(a.Undated))
 	case a.Revision == 0:
 		return fmt.Sprintf("%s (WAL up to entry %d)", a.Name, a.Index)
 	case a.Index > 0:

@@ -31,6 +31,7 @@ type past struct {
 	m             []*etcdtest.Member
 	first, second [3]string // data directories
 	early, late   string    // backups of the first and the second history
+	copied        string    // a new copy of early
 }
 
 // The ages of the events in a past.
@@ -71,6 +72,10 @@ func newPast(t *testing.T) *past {
 	for i, m := range p.m {
 		p.second[i], _ = m.Copy(t)
 	}
+	p.copied = filepath.Join(t.TempDir(), "copied.db")
+	early, err := os.ReadFile(p.early)
+	kit.Must(t, err)
+	kit.Must(t, os.WriteFile(p.copied, early, 0o600))
 	age(t, p.early, earlyAge)
 	age(t, p.late, lateAge)
 	return p
@@ -283,7 +288,9 @@ func TestSetAside(t *testing.T) {
 
 		{"first.old no-dir,,", p.early, "m1:etcd.old [backup other-source]"},
 		{"first.old,,", p.late, "late [backup divergent], m1:etcd.old divergent"},
-		{"abandoned.old,,", p.late, "late [backup], m1:etcd.old given up"},
+		{"abandoned.old,,", p.late, "late [backup divergent], m1:etcd.old divergent"}, // only its file dates the backup
+		{"first.old,,", p.copied, "m1:etcd.old [backup other-source]"},
+		{"abandoned.old,,", p.copied, "m1:etcd.old [backup other-source]"},
 		{"abandoned.old second.new,,", "", "m1:etcd.new [backup], m1:etcd.old given up"},
 		{"first.old, second,", "", "m2 [unproven divergent], m1:etcd.old divergent"},
 		{"half-restored,,", p.early, "early [backup]"},

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/internal/kube/snapshottime"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
@@ -98,7 +99,7 @@ func (r restoreReport) decision(m *markdown) {
 	}
 	m.section("Decision")
 	m.table("Fact", "Value")
-	m.row("Snapshot", fmt.Sprintf("%s, %s, from %s", d.Snapshot.Path, output.Size(d.Snapshot.Size), stamp(d.Snapshot.Taken)))
+	m.row("Snapshot", fmt.Sprintf("%s, %s, from %s", d.Snapshot.Path, output.Size(d.Snapshot.Size), stamp(d.Snapshot.Taken)+snapshottime.Caveat(d.Snapshot.Undated)))
 	m.row("Database SHA-256", d.Snapshot.SHA256)
 	m.row("Members", results.SpacedMembers(d.InitialCluster))
 	m.row("Cluster", d.ClusterID)

@@ -22,7 +22,7 @@ func (r clusterPlanReport) confirmation(command func(string) string) confirmatio
 	}
 	c := confirmation{
 		headline: fmt.Sprintf("Restore of %s on %s: run %s", snapshot.Path, english.List(plan.Names()), plan.ID()),
-		action:   fmt.Sprintf("%s of %s (%s ago)", action, dateOf(snapshot.Taken), english.Period(r.now.Sub(snapshot.Taken))),
+		action:   action + " of " + results.SnapshotDate(snapshot, r.now),
 		loss:     []string{r.lost()},
 		downtime: r.downtime(),
 		wayBack:  wayBackFrom(plan.ID(), plan.Excluded, r.hasOldData, command),

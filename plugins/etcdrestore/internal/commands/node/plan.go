@@ -17,7 +17,6 @@ import (
 	"github.com/spf13/pflag"
 	"sigs.k8s.io/yaml"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
@@ -354,7 +353,7 @@ func (r planReport) Words() string {
 	d := &r.plan.Decision
 	part := &r.plan.Node
 	p.Section("Restore of %s", d.Snapshot.Path)
-	p.Fact("Snapshot:", "%s, from %s (%s ago), db sha256 %.12s", output.Size(d.Snapshot.Size), d.Snapshot.Taken.Format(time.DateTime)+"Z", english.Period(r.now.Sub(d.Snapshot.Taken)), d.Snapshot.SHA256)
+	p.Fact("Snapshot:", "%s, from %s, db sha256 %.12s", output.Size(d.Snapshot.Size), results.SnapshotDate(d.Snapshot, r.now), d.Snapshot.SHA256)
 	p.Fact("Members:", "%s", results.SpacedMembers(d.InitialCluster))
 	p.Fact("Cluster:", "%s (new)", d.ClusterID)
 	p.Section("Revision")

@@ -3,8 +3,10 @@ package results
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/kube/snapshottime"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 )
@@ -28,6 +30,12 @@ func FactName(name string) string {
 	default:
 		return page.Label(name)
 	}
+}
+
+// SnapshotDate returns when a snapshot was taken, and how long ago that is.
+func SnapshotDate(s noderestore.Snapshot, now time.Time) string {
+	date := s.Taken.UTC().Format(time.DateTime) + "Z"
+	return fmt.Sprintf("%s (%s ago)%s", date, english.Period(now.Sub(s.Taken)), snapshottime.Caveat(s.Undated))
 }
 
 // LostWords describes the writes that the restore will lose.

@@ -311,7 +311,7 @@ func ReadSnapshots(ctx context.Context, paths ...string) (all []topology.Snapsho
 		}
 		s.Modified = info.ModTime()
 		var source evidence.Source
-		source, s.Time, s.Err = readSnapshot(ctx, path, info)
+		source, s.Err = readSnapshot(ctx, &s, info)
 		s.Revision = source.Changed()
 		s.Index = source.ConsistentIndex
 		if source.Loss != nil {
@@ -329,15 +329,18 @@ func ReadSnapshots(ctx context.Context, paths ...string) (all []topology.Snapsho
 	return all
 }
 
-// readSnapshot returns the facts of a snapshot, and when it was taken. The time is also valid with an error.
-func readSnapshot(ctx context.Context, path string, info os.FileInfo) (evidence.Source, time.Time, error) {
-	file, err := snapshot.OpenContext(ctx, path)
+// readSnapshot returns the facts of a snapshot, and sets its time. With an error, that is the time of the file.
+func readSnapshot(ctx context.Context, s *topology.Snapshot, info os.FileInfo) (evidence.Source, error) {
+	s.Time = info.ModTime().UTC().Truncate(time.Second)
+	s.Undated = true
+	file, err := snapshot.OpenContext(ctx, s.Path)
 	if err != nil {
-		return evidence.Source{}, info.ModTime().UTC().Truncate(time.Second), err
+		return evidence.Source{}, err
 	}
 	defer file.Close()
-	source, err := evidence.Of(file)
-	return source, snapshottime.Of(file, info), err
+
+	s.Time, s.Undated = snapshottime.Of(file, info)
+	return evidence.Of(file)
 }
 
 // Managed reports whether a distribution manages etcd, so that its own command restores snapshots.

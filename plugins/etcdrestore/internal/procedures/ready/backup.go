@@ -99,6 +99,9 @@ func (f *Facts) recent() Preparation {
 		}
 		return f.newBackup(old)
 	}
+	if f.Backup.Undated {
+		return yes("the backup's file is %s old; its content has no time, and may be older", english.Period(age))
+	}
 	return yes("the backup contains all changes up to %s ago", english.Period(age))
 }
 

@@ -68,6 +68,7 @@ type Backup struct {
 	Name    string        // "" if there is no backup
 	Err     error         // why it cannot be restored
 	Until   time.Time     // it contains the changes up to this time
+	Undated bool          // Until is only the time of the file
 	Took    time.Duration // to read and check it
 	Members []uint64      // IDs of the members in the snapshot
 }
@@ -181,7 +182,7 @@ func (b *Backup) describe(file *snapshot.File) error {
 	}
 	info, err := os.Stat(b.Path)
 	if err == nil {
-		b.Until = snapshottime.Of(file, info)
+		b.Until, b.Undated = snapshottime.Of(file, info)
 	}
 	return err
 }

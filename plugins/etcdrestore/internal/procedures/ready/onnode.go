@@ -30,6 +30,7 @@ func (b *Backup) readOnNode(ctx context.Context, nodes *fleet.Fleet, plane *topo
 	}
 	b.Path = b.Name
 	b.Until = s.Taken
+	b.Undated = s.Undated
 	b.Took = time.Since(begun)
 	for _, m := range s.Members {
 		b.Members = append(b.Members, m.ID)

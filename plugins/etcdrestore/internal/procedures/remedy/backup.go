@@ -43,6 +43,7 @@ func (s *Search) describe(ctx context.Context, from *Source) error {
 	from.Backup = true
 	from.Revision = found.Revision
 	from.Time = found.Time
+	from.Undated = found.Undated
 	from.data = data{Copy: found.Copy(), name: from.Name}
 	from.OtherCA = history.Disjoint(authorities, s.authorities())
 	from.stranger = len(authorities) == 0 && len(found.Listed) > 0 && !slices.ContainsFunc(found.Listed, s.isHere)
@@ -98,7 +99,7 @@ func (s *Search) readRemote(ctx context.Context, from *Source) (found topology.S
 		return found, nil, err
 	}
 	from.described = remote
-	found = topology.Snapshot{Revision: remote.Revision, Index: remote.Index, Time: remote.Taken, Modified: remote.Modified}
+	found = topology.Snapshot{Revision: remote.Revision, Index: remote.Index, Time: remote.Taken, Undated: remote.Undated}
 	for _, m := range remote.Members {
 		found.Listed = append(found.Listed, topology.Member{Name: m.Name, PeerURLs: m.PeerURLs})
 		if m.ID != 0 {
@@ -216,6 +217,7 @@ func (s *Search) describeDirectory(ctx context.Context, from *Source, dir data) 
 	dir.Restored = history.Point{Revision: from.Revision, Index: from.data.Committed}.FollowsRestore()
 	from.data = dir
 	from.Time = dir.Written
+	from.Undated = false
 	return nil
 }
 
@@ -247,10 +249,5 @@ func (s *Search) archived(ctx context.Context, url string, useful func(history.C
 	if err := s.describe(ctx, from); err != nil {
 		return nil, err
 	}
-	if last.Before(from.Time) { // without objects of Kubernetes, the file has the time of its download
-		from.Time = last
-	}
-	from.data.Began = from.Time
-	from.data.Written = from.Time
 	return s.offer(from), nil
 }

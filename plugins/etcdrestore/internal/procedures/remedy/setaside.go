@@ -16,6 +16,7 @@ type SetAside struct {
 	Revision int64     `json:"revision"`            // 0 if only the log can be read
 	Index    uint64    `json:"raftIndex,omitempty"` // last committed entry in the log of a stopped member
 	Time     time.Time `json:"time,omitzero"`       // of a backup or a directory
+	Undated  bool      `json:"undated,omitempty"`   // time is only that of the backup's file, so the data can be older
 	Risk     Risk      `json:"risk,omitempty"`      // loss: it reaches further; divergent: it may have another history; absent: it was given up earlier
 }
 
@@ -94,6 +95,7 @@ func (d data) aside(risk Risk) SetAside {
 		a.Index = d.Committed
 	} else {
 		a.Time = d.Written
+		a.Undated = d.Undated
 	}
 	return a
 }

@@ -23,6 +23,7 @@ type Source struct {
 	Name     string    `json:"name"` // a member, a directory of a node, a file or an archive
 	Revision int64     `json:"revision"`
 	Time     time.Time `json:"time,omitzero"`     // of a backup
+	Undated  bool      `json:"undated,omitempty"` // time is only that of the backup's file, so the data can be older
 	Backup   bool      `json:"backup"`            // false: the current data of a member
 	Base     string    `json:"base,omitempty"`    // backup or other member on whose data the member's log was replayed
 	Complete bool      `json:"complete"`          // it has every acknowledged write
