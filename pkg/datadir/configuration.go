@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/memberdir"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 
@@ -153,7 +154,7 @@ func (d *Dir) Members(log *Info, db []schema.Member, applied uint64) ([]schema.M
 // RunningMembers returns the members that the database of a running etcd lists, except outdated entries, and
 // with the data that is missing in it: see [schema.ConfState.Members].
 func RunningMembers(dir string, db []schema.Member) []schema.Member {
-	stored := storedMembers(SnapDir(dir))
+	stored := storedMembers(memberdir.Of(dir).Snap())
 	members := schema.WithoutReplaced(db, func(id uint64) bool {
 		return slices.ContainsFunc(stored, func(m schema.Member) bool { return m.ID == id })
 	})

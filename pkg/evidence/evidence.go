@@ -23,6 +23,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/memberdir"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
@@ -261,7 +262,8 @@ func nameOf(members []schema.Member, id uint64) string {
 // If only the log or its raft snapshot cannot be read, FromRunning returns the source and an error.
 func FromRunning(ctx context.Context, dir, walDir string) (Source, error) {
 	var s Source
-	err := snapshot.Peek(ctx, datadir.DBPath(dir), func(f *snapshot.File) (err error) {
+	files := memberdir.Of(dir)
+	err := snapshot.Peek(ctx, files.DB(), func(f *snapshot.File) (err error) {
 		s, err = read(f)
 		return err
 	})
@@ -273,7 +275,7 @@ func FromRunning(ctx context.Context, dir, walDir string) (Source, error) {
 	s.Open = OpenCopy
 	s.Members = datadir.RunningMembers(dir, s.Members)
 	if walDir == "" {
-		walDir = datadir.WALDir(dir)
+		walDir = files.WAL()
 	}
 	owner, err := ownerOf(walDir)
 	if err != nil {

@@ -6,11 +6,10 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/memberdir"
 )
 
 // userKeys returns the prefixes of keys that exist only if a user has set up the cluster. kubeadm writes
@@ -106,7 +105,7 @@ func (m *Manifests) etcdPrefix() (prefix string, known bool) {
 // began returns when the content of a data directory was created. etcd changes the modification time of member at each
 // start, so that time only counts if it is earlier, as in a copy, or if the file system has no other.
 func began(dir string) time.Time {
-	member := filepath.Dir(datadir.SnapDir(dir))
+	member := string(memberdir.Of(dir))
 	info, err := os.Stat(member)
 	if err != nil {
 		return time.Time{}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/db/memberdir"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
@@ -49,7 +49,7 @@ const enoughKeys = 1000
 // keys to know this, or if they cannot be read, its path decides.
 func (l *inspector) storesEvents(ctx context.Context, dir string) bool {
 	var events, all int
-	err := snapshot.Peek(ctx, datadir.DBPath(l.node.Path(dir)), func(f *snapshot.File) error {
+	err := snapshot.Peek(ctx, memberdir.Of(l.node.Path(dir)).DB(), func(f *snapshot.File) error {
 		events = 0
 		all = 0
 		keys, err := f.Keyspace()

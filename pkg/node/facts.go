@@ -51,6 +51,8 @@ type Facts struct {
 	Unmounted []mounts.Mount // file systems that are configured for directories of the control plane, but not mounted
 	Reset     bool           // kubeadm reset was run, so at most etcd's data is left
 
+	PortHolder string // which other etcd listens at an address of the stopped member; "" if none is known
+
 	System      string   // UID of the namespace kube-system; "" if it cannot be read from etcd
 	Authorities []string // digests of the public keys of the API servers' CAs
 
@@ -107,15 +109,20 @@ func (e *Etcd) Runner() runner.Runner { return runner.New(e.RunBy, e.Unit) }
 
 // Data is the data directory of the node's etcd.
 type Data struct {
-	Err     error   // why the directory could not be inspected; only its paths are known then
-	Assumed bool    // no manifest specifies the directory: it is the first of Found, or kubeadm's default
-	Guessed bool    // it is assumed, and another of Found may have the current data instead
-	Found   []Found // data directories that were searched for, because no manifest specifies one or Dir contains no data
-	Dir     Directory
-	WAL     *Directory // nil if the log is in Dir
-	DBSize  int64      // of the database file, in bytes
-	Running bool       // etcd is running and has locked the data
-	Began   time.Time  // when etcd created the content of Dir; zero if there is none
+	Err      error    // why the directory could not be inspected; only its paths are known then
+	Assumed  bool     // no manifest specifies the directory: it is the first of Found, or kubeadm's default
+	Guessed  bool     // it is assumed, and another of Found may have the current data instead
+	Found    []Found  // data directories that were searched for, because no manifest specifies one or Dir contains no data
+	Ignored  []Found  // other data that the search has found, and that must not be chosen
+	Searched []string // directories in which the search has looked
+	Dir      Directory
+	WAL      *Directory // nil if the log is in Dir
+	DBSize   int64      // of the database file, in bytes
+	Running  bool       // etcd is running and has locked the data
+	Began    time.Time  // when etcd created the content of Dir; zero if there is none
+	Written  time.Time  // when etcd last wrote to the database; zero if there is none
+
+	FirstSegment bool // the WAL still has the segment with which it has begun
 
 	// Source is read from the database, and also from the log if etcd is stopped. If SourceErr is set,
 	// Source contains the readable part, or is empty.

@@ -36,6 +36,9 @@ func (f *Facts) EtcdClient(node kubeadm.Node) (etcdclient.Config, error) {
 	if f.usesOtherHosts() {
 		return f.Manifests.otherHosts(node)
 	}
+	if f.PortHolder != "" {
+		return etcdclient.Config{}, f.errPortTaken()
+	}
 	endpoint := defaultEndpoint
 	files := f.Etcd.Files
 	if f.Etcd.Err == nil {

@@ -56,9 +56,7 @@ func Look(ctx context.Context, cfg Config) *Facts {
 	}
 	l.facts.Data.CheckErr = l.checkData(ctx)
 	l.facts.Data.Remains = l.remains(ctx)
-	if cfg.Member == nil {
-		l.findOlderData(ctx)
-	}
+	l.findOlderData(ctx)
 	return l.facts
 }
 
@@ -101,7 +99,7 @@ func (l *inspector) readStarts(ctx context.Context) {
 	f.Manifests = l.manifests()
 	l.services(ctx, &f.Manifests)
 	f.Etcd = l.etcd(ctx)
-	f.running = l.running(ctx)
+	f.running, f.PortHolder = l.running(ctx)
 	l.distribution()
 	f.Etcd.complete(f.running)
 	distribution := f.Layout.Name != ""
@@ -135,6 +133,7 @@ func (l *inspector) inspect(ctx context.Context) {
 	if mayHaveEnded || mayHaveStarted {
 		f.Data = l.data(ctx)
 	}
+	l.noticeHiddenHolder()
 	if f.Etcd.Runner().BySystemd() && f.Live.Err != nil {
 		f.Etcd.Ended = l.state(ctx, f.Etcd.Unit).Error
 	}

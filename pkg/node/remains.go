@@ -99,12 +99,17 @@ func (l *inspector) findOlderData(ctx context.Context) {
 	justRestored := history.Unstarted(f.Data.Source.ConsistentIndex, len(f.Data.Source.Members))
 	damaged := f.Data.SourceErr != nil || f.Data.Remains != nil
 	unusable := gone || neverWritten || justRestored || damaged
-	alone := len(f.Data.Source.Members) == 1 && !l.hasServer() // its keys would not show that it has begun empty
-	mayHaveMoved := unusable || alone
+	alone := len(f.Data.Source.Members) == 1
+	young := !history.Copy{Written: f.Data.Began}.AbandonedFor(history.Copy{Written: f.Time})
+	restored := history.Point{Revision: f.Data.Source.Proven, Index: f.Data.Source.ConsistentIndex}.FollowsRestore()
+	recentlyFounded := young && !restored
+	mayHaveBegunEmpty := !l.hasServer() && (alone || recentlyFounded) // without Kubernetes, its keys do not show that
+	mayHaveMoved := unusable || mayHaveBegunEmpty
 	unsearched := mayHaveMoved && len(f.Data.Found) == 0
 	if f.Live.Emptied || unsearched {
-		f.Data.Found = l.findDataDirs(ctx) // the old data may have been moved to another directory
+		l.search(ctx, &f.Data)
 	}
+
 	if f.Live.Err == nil && !f.Live.Emptied {
 		return
 	}
@@ -112,9 +117,9 @@ func (l *inspector) findOlderData(ctx context.Context) {
 		copies, _ := os.ReadDir(backup) // a directory that cannot be read is skipped
 		for _, entry := range copies {
 			local := filepath.Join(backup, entry.Name())
-			if info, err := os.Stat(datadir.DBPath(local)); err == nil {
+			if hasData(local) {
 				path := filepath.Join("/", strings.TrimPrefix(local, l.node.Path("/")))
-				f.Backups.Found = append(f.Backups.Found, l.found(ctx, path, "", info))
+				f.Backups.Found = append(f.Backups.Found, l.found(ctx, path, ""))
 			}
 		}
 	}

@@ -15,13 +15,12 @@ import (
 )
 
 // running returns the control plane's etcd with the flags of its running process, or nil if no process is
-// found.
-func (l *inspector) running(ctx context.Context) *Etcd {
+// found. In that case, holder describes another etcd that has its port, or is "".
+func (l *inspector) running(ctx context.Context) (best *Etcd, holder string) {
 	known := portsOf(l.facts.Etcd.ListenClientURLs)
 	if servers, err := l.facts.Manifests.EtcdServers(); err == nil {
 		known = append(known, portsOf(servers)...)
 	}
-	var best *Etcd
 	highest := 0
 	for _, p := range process.Find("etcd", l.node.Root) {
 		e := startedAs(&p)
@@ -31,6 +30,9 @@ func (l *inspector) running(ctx context.Context) *Etcd {
 			continue
 		case l.facts.Etcd.Runner().BySystemd() && l.facts.Etcd.Unit == e.Unit:
 			rank = 3
+		case l.isOtherEtcd(&e):
+			holder = cmp.Or(holder, l.portHolder(&p, &e))
+			continue
 		case slices.ContainsFunc(portsOf(e.ListenClientURLs), func(port string) bool { return slices.Contains(known, port) }):
 			rank = 2
 		case len(known) > 0: // another etcd, such as the one for events
@@ -44,7 +46,10 @@ func (l *inspector) running(ctx context.Context) *Etcd {
 			highest = rank
 		}
 	}
-	return best
+	if best != nil {
+		return best, ""
+	}
+	return nil, holder
 }
 
 func portsOf(urls []string) (ports []string) {

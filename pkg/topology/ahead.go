@@ -3,7 +3,9 @@ package topology
 import (
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/effect"
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/db/history"
 )
 
 // ahead returns the voters that have applied entries which their leader has not committed. That happens if a majority has gone
@@ -30,11 +32,39 @@ func (c *ControlPlane) replaceAhead() string {
 	if best.State == Hanging && !c.inPods() { // it locks its data, and the leader will overwrite that
 		c.step(DoOn, best.Name, best.Report.stopEtcd())
 	}
+	if !c.wentBackOnPurpose(best) {
+		return text + c.saveOrGiveUp(best, ahead)
+	}
 	text += c.saveFirst(best) + c.completeQuorum(ahead)
 	for _, n := range ahead {
 		c.rejoin(n)
 	}
-	return text + " Then restore that snapshot, or give up these writes with rejoin."
+	return text + restoreOrRejoin
+}
+
+const restoreOrRejoin = " Then restore that snapshot, or give up these writes with rejoin."
+
+// wentBackOnPurpose reports whether the serving members were restored from a snapshot, and another member was not.
+func (c *ControlPlane) wentBackOnPurpose(n *Node) bool {
+	return !n.Report.followsRestore() && slices.ContainsFunc(c.votersIn(Serving), func(s *Node) bool { return s.Report.followsRestore() })
+}
+
+// followsRestore reports whether the node's database has begun with a snapshot.
+func (r *Report) followsRestore() bool {
+	return history.Point{Revision: r.Data.Revision, Index: r.Data.ConsistentIndex}.FollowsRestore()
+}
+
+// saveOrGiveUp adds the steps for nodes that have the only copy of some writes, and describes them. best has the most writes.
+func (c *ControlPlane) saveOrGiveUp(best *Node, all []*Node) string {
+	c.step(DoSave, best.Name, "")
+	c.step(DoPlan, "", "")
+	c.step(DoNote, "", "only to give up the writes of "+english.List(names(all))+" instead")
+	text := " Save the data of " + best.Name + " first." + c.completeQuorum(all)
+	for _, n := range all {
+		c.rejoin(n)
+		c.withEffect(effect.GivesUp, Step{Do: DoRejoin, Node: n.Name})
+	}
+	return text + restoreOrRejoin
 }
 
 // completeQuorum adds the steps that give the other members the quorum which a rejoin of these nodes needs, and describes them.

@@ -1,6 +1,8 @@
 package topology
 
 import (
+	"slices"
+
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/internal/db/history"
 )
@@ -95,6 +97,27 @@ func (c *ControlPlane) directories() (all []spare) {
 		}
 	}
 	return all
+}
+
+// sourceDirectories is like directories. If the user has named a backup, it omits those that a run has replaced, because they
+// would bring back what that run has undone.
+func (c *ControlPlane) sourceDirectories(named bool) []spare {
+	return slices.DeleteFunc(c.directories(), func(s spare) bool { return named && s.dir.Replaced })
+}
+
+// namesBackup reports whether the user has given a local snapshot.
+func (c *ControlPlane) namesBackup() bool { return c.backup != nil || len(c.snapshots()) > 0 }
+
+// BestDirectories returns the directories that may be a source for a restore, the one that loses least first. named is true if the
+// user has named a backup.
+func (c *ControlPlane) BestDirectories(named bool) (nodes []string, dirs []Found) {
+	for left := c.sourceDirectories(named); len(left) > 0; {
+		best := bestSpare(left)
+		nodes = append(nodes, best.node.Name)
+		dirs = append(dirs, best.dir)
+		left = slices.DeleteFunc(left, func(s spare) bool { return s.node == best.node && s.dir == best.dir })
+	}
+	return nodes, dirs
 }
 
 // bestSpare returns the zero value if there is none.

@@ -68,7 +68,7 @@ func (c *ControlPlane) lost() bool {
 		return true
 	}
 	if first.anew() {
-		v.Message = fmt.Sprintf("The data of this cluster is gone: etcd on %s found no data, and started an empty cluster at %s.", english.List(names(emptied)), c.clock(*first.Health.Began))
+		v.Message = fmt.Sprintf("%setcd on %s found no data, and started an empty cluster at %s.", c.goneClause(), english.List(names(emptied)), c.clock(*first.Health.Began))
 	} else {
 		v.Message = "The data of this cluster was deleted from etcd while etcd was running. etcd's history still has the keys that were deleted in the last minutes: save a snapshot now, so that undo can restore them."
 		c.step(DoSave, emptied[0].Name, "emptied")
@@ -82,6 +82,22 @@ func (c *ControlPlane) lost() bool {
 	return true
 }
 
+// goneClause returns the claim that the data is gone, or "" if a node has any data.
+func (c *ControlPlane) goneClause() string {
+	kept := slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.HasWrites() })
+	if kept || len(c.reporting((*Report).hasOtherData)) > 0 {
+		return ""
+	}
+	return dataIsGone
+}
+
+const dataIsGone = "The data of this cluster is gone: "
+
+// hasOtherData reports whether the search has found any data besides that of the node's etcd.
+func (r *Report) hasOtherData() bool {
+	return len(r.Data.Others)+len(r.Data.Ignored)+len(r.BackupData) > 0
+}
+
 // source is data of the cluster that no member has.
 type source struct {
 	text  string
@@ -93,7 +109,7 @@ func (c *ControlPlane) otherSources() (all []source) {
 	if url := c.archive(); url != "" {
 		all = append(all, source{"the archive has the data: " + url, []Step{{Do: DoPlan, Arg: url}}})
 	}
-	best := bestSpare(slices.Concat(c.snapshots(), c.directories()))
+	best := bestSpare(slices.Concat(c.snapshots(), c.sourceDirectories(c.namesBackup())))
 	n := best.node
 	old := best.dir
 	if n == nil {
@@ -120,6 +136,7 @@ func (c *ControlPlane) remains() (texts []string) {
 	for _, s := range sources {
 		texts = append(texts, s.text)
 	}
+	texts = append(texts, clause(c.SearchResult()))
 	if len(sources) > 0 {
 		for _, s := range sources[0].steps {
 			c.act(effect.Restores, s)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
 	"github.com/etcd-restore/etcd-restore/internal/db/history"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/node"
@@ -24,6 +25,14 @@ type Found struct {
 	Replaced  bool      `json:"replaced,omitempty"`  // a restore or a rejoin has given the node other data since it was written
 	Restored  bool      `json:"restored,omitempty"`  // it has begun with a snapshot, because it has more revisions than raft entries
 	Unstarted bool      `json:"unstarted,omitempty"` // another program has restored it from a snapshot, and etcd has never written to it
+
+	ByContent bool          `json:"byContent,omitempty"` // neither its name nor a run suggests that it belongs to the node's etcd
+	Doubt     history.Doubt `json:"doubt,omitempty"`     // why it is not a source: in-use, other-cluster, unproven, unreadable, only-database, rolled-back or on-pvc
+}
+
+// needsRepair reports whether only a repair can show what a directory contains, and whether it is a source.
+func (f Found) needsRepair() bool {
+	return f.Revision == 0 && (f.Doubt == "" || f.Doubt == history.Unreadable)
 }
 
 // othersOf returns the data directories that were found, without the one that etcd uses.
@@ -34,6 +43,7 @@ func othersOf(found []node.Found, used string) (others []Found) {
 		}
 		others = append(others, Found{
 			Path: f.Path, Revision: f.Source.Changed(), Replaced: f.Replaced, Unstarted: f.Unstarted,
+			ByContent: f.ByContent, Doubt: f.Doubt,
 			Restored: history.Point{Revision: f.Source.Changed(), Index: f.Source.ConsistentIndex}.FollowsRestore(),
 			Began:    f.Began.UTC().Truncate(time.Second), Written: f.Written.UTC().Truncate(time.Second),
 			ClusterID: jsonfield.ID(f.Source.ClusterID), MemberID: jsonfield.ID(f.Source.MemberID),
@@ -61,6 +71,47 @@ func (r *Report) directorySentences() (text string) {
 		text += fmt.Sprintf(" %s in %s, at revision %d.", subject, f.Path, f.Revision)
 	}
 	return text
+}
+
+// ignoredSentences returns a sentence for each directory of the node that may have keys, and is not a source. Each begins with a
+// space. place returns the name of a path for the user.
+func (r *Report) ignoredSentences(place func(path string) string) (text string) {
+	for _, f := range r.Data.Ignored {
+		switch {
+		case f.Revision == firstRevision:
+		case f.Revision == 0:
+			text += fmt.Sprintf(" There is etcd data in %s, which is not used: %s.", place(f.Path), f.Doubt.Words())
+		default:
+			text += fmt.Sprintf(" There is etcd data in %s, at revision %d, which is not used: %s.", place(f.Path), f.Revision, f.Doubt.Words())
+		}
+	}
+	return text
+}
+
+// SearchResult returns sentences about the search for other data: the data that is not a source, and the places that were
+// searched if there is no source. Each sentence begins with a space.
+func (c *ControlPlane) SearchResult() (text string) {
+	var searched, nodes []string
+	for _, n := range c.reporting(func(r *Report) bool { return len(r.Data.Searched) > 0 }) {
+		text += n.Report.ignoredSentences(func(path string) string { return nodepath.Path{Node: n.Name, File: path}.String() })
+		searched = append(searched, n.Report.Data.Searched...)
+		nodes = append(nodes, n.Name)
+	}
+	if len(searched) == 0 || len(c.directories()) > 0 {
+		return text
+	}
+
+	slices.Sort(searched)
+	return text + fmt.Sprintf(" The search for other data has covered %s on %s.", english.List(slices.Compact(searched)), english.List(nodes))
+}
+
+// searchResult is like SearchResult for one node.
+func (r *Report) searchResult() string {
+	text := r.ignoredSentences(func(path string) string { return path })
+	if len(r.Data.Searched) == 0 || len(r.Directories()) > 0 {
+		return text
+	}
+	return text + " The search for other data has covered " + english.List(r.Data.Searched) + "."
 }
 
 // candidates lists the directories of which one has the current data of a node without a manifest.

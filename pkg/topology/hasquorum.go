@@ -74,7 +74,7 @@ func (c *ControlPlane) neverWritten() string {
 	if c.served() != firstRevision {
 		return ""
 	}
-	return " But etcd has never stored a key. If it had data, all members have lost it."
+	return " But etcd has never stored a key. If it had data, all members have lost it." + c.SearchResult()
 }
 
 // quorate reports whether the nodes that answer prove that the cluster has a quorum.

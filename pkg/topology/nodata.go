@@ -98,11 +98,25 @@ func (c *ControlPlane) markEmptied() {
 		hasPast := len(c.Nodes) > 1 || r.lostRestored() || moved
 		unwritten := r.aloneWithoutKeys() && hasPast
 		written := len(c.Nodes) == 1 && c.hadMoreData(r) // with more nodes, see refounded
-		if unwritten || written {
+		if unwritten || written || c.allBeganEmpty(r) {
 			r.Health.Emptied = true
 			r.Health.Began = cmp.Or(r.Health.Began, r.Data.Began, &r.Time)
 		}
 	}
+}
+
+// allBeganEmpty reports whether a member serves a cluster that has never stored a key, although a node has a directory with keys.
+func (c *ControlPlane) allBeganEmpty(r *Report) bool {
+	hasKeys := func(other *Report) bool {
+		return other.Health.Serves && other.Revision() > firstRevision && r.sharesCluster(other)
+	}
+	mayHaveKeys := func(other *Report) bool { return len(other.Directories()) > 0 || other.hasDamagedDirectory() }
+	return r.Revision() == firstRevision && len(c.reporting(hasKeys)) == 0 && len(c.reporting(mayHaveKeys)) > 0
+}
+
+// hasDamagedDirectory reports whether the node has another directory whose database cannot be read.
+func (r *Report) hasDamagedDirectory() bool {
+	return slices.ContainsFunc(slices.Concat(r.Data.Others, r.Data.Ignored), Found.needsRepair)
 }
 
 // blankClause names the members that have started without their data. It returns nothing if there are none.

@@ -135,9 +135,12 @@ func (j nodeJudge) lost() (Advice, bool) {
 	}
 	how := "The data of this cluster was deleted from etcd while etcd was running"
 	if j.anew() {
-		how = "The data of this cluster is gone: etcd found no data, and started an empty cluster at " + j.Health.Began.UTC().Format("2006-01-02 15:04 MST")
+		how = "etcd found no data, and started an empty cluster at " + j.Health.Began.UTC().Format("2006-01-02 15:04 MST")
+		if !j.hasOtherData() {
+			how = dataIsGone + how
+		}
 	}
-	return advise(StateLost, how+". Check whether the other members still have the data.", commands("kubectl etcd-restore status")...)
+	return advise(StateLost, how+"."+j.directorySentences()+j.searchResult()+" Check whether the other members still have the data.", commands("kubectl etcd-restore status")...)
 }
 
 // others lists the other directories that may contain the current data.
@@ -251,6 +254,9 @@ func (j nodeJudge) needsRestore(message string) (Advice, bool) {
 	if len(j.Directories()) > 0 {
 		message = strings.TrimSuffix(message, ".") + "." + j.directorySentences() + " That data may be newer than your backup."
 		steps = append(commands("kubectl etcd-restore recover"), Step{Do: DoNote, Arg: "or, if you do not need that data"})
+	}
+	if searched := j.searchResult(); searched != "" {
+		message = strings.TrimSuffix(message, ".") + "." + searched
 	}
 	steps = append(steps, Step{Do: DoPlan}, Step{Do: DoRun})
 	if j.ran(layout.EtcdOnly) && !j.Etcd.Runner().LikeKubeadm() { // only kubeadm's static pod shows that Kubernetes uses this etcd

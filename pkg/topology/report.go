@@ -50,6 +50,8 @@ type Report struct {
 	Unmounted []Unmounted `json:"unmounted,omitempty"` // missing files may be on these file systems
 	Reset     bool        `json:"reset,omitempty"`     // kubeadm reset was run here; false if that is not known
 
+	PortHolder string `json:"portHolder,omitempty"` // which other etcd listens at an address of the stopped member
+
 	System      string   `json:"system,omitempty"`      // UID of the namespace kube-system, if etcd serves
 	Authorities []string `json:"authorities,omitempty"` // SHA-256 of the public keys of the cluster's CAs
 }
@@ -122,6 +124,7 @@ func NewReport(f *node.Facts, evidence []revision.Evidence) Report {
 		PKIContent:   f.PKIContent,
 		Unmounted:    unmountedOf(f),
 		Reset:        f.Reset,
+		PortHolder:   f.PortHolder,
 		System:       f.System,
 		Authorities:  f.Authorities,
 	}

@@ -18,25 +18,27 @@ import (
 
 // Data describes the data directory and its database.
 type Data struct {
-	Error      string  `json:"error,omitempty"`
-	Path       string  `json:"path,omitempty"`
-	WALPath    string  `json:"walPath,omitempty"` // "" if the log is in Path
-	Assumed    bool    `json:"assumed,omitempty"` // there is no manifest: Path is the directory where etcd wrote last, or kubeadm's default
-	Guessed    bool    `json:"guessed,omitempty"` // Path is assumed, and one of Others may have the current data instead
-	Others     []Found `json:"others,omitempty"`  // other directories with data of etcd, the highest revision first
-	MountPoint bool    `json:"mountPoint"`
-	Size       int64   `json:"sizeBytes"` // all files
-	DBSize     int64   `json:"dbSizeBytes"`
-	QuotaUse   float64 `json:"quotaUse"` // 1 means that the quota is used up
-	Free       int64   `json:"freeBytes"`
-	WALFree    int64   `json:"walFreeBytes,omitempty"`
-	NoFiles    bool    `json:"noFiles,omitempty"` // the file system of the data or of the log has no free inodes
-	UID        int     `json:"uid"`
-	GID        int     `json:"gid"`
-	Mode       string  `json:"mode,omitempty"`
-	InUse      bool    `json:"inUse"`             // an etcd has locked it
-	Missing    bool    `json:"missing,omitempty"` // the directory does not exist, or contains no files of etcd
-	NoLog      bool    `json:"noLog,omitempty"`   // only the database exists
+	Error      string   `json:"error,omitempty"`
+	Path       string   `json:"path,omitempty"`
+	WALPath    string   `json:"walPath,omitempty"`  // "" if the log is in Path
+	Assumed    bool     `json:"assumed,omitempty"`  // there is no manifest: Path is the directory where etcd wrote last, or kubeadm's default
+	Guessed    bool     `json:"guessed,omitempty"`  // Path is assumed, and one of Others may have the current data instead
+	Others     []Found  `json:"others,omitempty"`   // other directories with data of etcd, the highest revision first
+	Ignored    []Found  `json:"ignored,omitempty"`  // further data of etcd that is never a source for a restore
+	Searched   []string `json:"searched,omitempty"` // directories that were searched for others and ignored
+	MountPoint bool     `json:"mountPoint"`
+	Size       int64    `json:"sizeBytes"` // all files
+	DBSize     int64    `json:"dbSizeBytes"`
+	QuotaUse   float64  `json:"quotaUse"` // 1 means that the quota is used up
+	Free       int64    `json:"freeBytes"`
+	WALFree    int64    `json:"walFreeBytes,omitempty"`
+	NoFiles    bool     `json:"noFiles,omitempty"` // the file system of the data or of the log has no free inodes
+	UID        int      `json:"uid"`
+	GID        int      `json:"gid"`
+	Mode       string   `json:"mode,omitempty"`
+	InUse      bool     `json:"inUse"`             // an etcd has locked it
+	Missing    bool     `json:"missing,omitempty"` // the directory does not exist, or contains no files of etcd
+	NoLog      bool     `json:"noLog,omitempty"`   // only the database exists
 
 	FreeUnknown    bool `json:"freeUnknown,omitempty"`    // the free space of Path is not known; otherwise, 0 bytes are a full disk
 	WALFreeUnknown bool `json:"walFreeUnknown,omitempty"` // the free space of WALPath is not known; otherwise, 0 bytes are a full disk
@@ -55,9 +57,12 @@ type Data struct {
 	Remains         *Remains `json:"remains,omitempty"` // if the database is damaged, outdated or missing
 
 	Began     *time.Time `json:"began,omitempty"`     // when etcd created the data
+	Written   *time.Time `json:"written,omitempty"`   // when etcd last wrote to the database
 	ShortLog  bool       `json:"shortLog,omitempty"`  // pages of the database show writes that the log has lost
 	EmptyTerm uint64     `json:"emptyTerm,omitempty"` // raft term of an etcd that hangs, if its log has no entry of that term
 	Forgotten bool       `json:"forgotten,omitempty"` // the member had other data before, and continues without it
+
+	FirstSegment bool `json:"firstSegment,omitempty"` // the WAL still has the segment with which it has begun
 
 	Barrier   string   `json:"barrier,omitempty"`   // Path or WALPath, if a barrier keeps etcd from starting there
 	MovedTo   string   `json:"movedTo,omitempty"`   // if there is a barrier: the directory with the current data; "" if it is not known
@@ -110,6 +115,8 @@ func dataOf(f *node.Facts) Data {
 		ClusterID:       jsonfield.ID(cmp.Or(d.Source.ClusterID, f.Live.Status.ClusterID)),
 		Members:         []Member{},
 		Began:           jsonfield.Time(d.Began),
+		Written:         jsonfield.Time(d.Written),
+		FirstSegment:    d.FirstSegment,
 		Forgotten:       d.Source.Forgotten,
 		UpgradeData:     f.Readiness.UpgradeData,
 	}
@@ -130,6 +137,8 @@ func dataOf(f *node.Facts) Data {
 	s.ShortLog = errors.Is(d.CheckErr, repair.ErrShortLog)
 	s.Unread = isSystemError(d.Err) || isSystemError(d.SourceErr)
 	s.Others = othersOf(d.Found, d.Dir.Path)
+	s.Ignored = othersOf(d.Ignored, d.Dir.Path)
+	s.Searched = d.Searched
 	_, known := d.Dir.FreeSpace()
 	s.FreeUnknown = !known
 	if d.WAL != nil {

@@ -119,5 +119,5 @@ func (r *Report) booting() bool {
 	if started := r.Kubelet.Started; started == nil || r.Time.Sub(*started) > beforePods {
 		return false
 	}
-	return r.lastError() == "" && len(r.old()) == 0 && !slices.ContainsFunc(r.Manifests.Components, r.lacksManifest)
+	return r.lastError() == "" && r.PortHolder == "" && len(r.old()) == 0 && !slices.ContainsFunc(r.Manifests.Components, r.lacksManifest)
 }

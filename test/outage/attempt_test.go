@@ -85,6 +85,7 @@ var (
 	}}
 	restoreAsMember = &attemptKind{onSeveral: true, steps: []step{stop, moveAside, {name: "restore as one of all members", do: restoreAsOneOfAll(lastSnapshot)}, start}}
 	copyPeer        = &attemptKind{steps: []step{stop, moveAside, {name: "copy the data of another member", do: copyFromPeer}, start}}
+	renameMember    = &attemptKind{onSeveral: true, steps: []step{stop, {name: "rename member", do: shell(`mv $data/member $data/member.bak`)}, start}}
 	startEmpty      = &attemptKind{onSeveral: true, steps: []step{stop, moveAside, start}}
 
 	// People only try these two if the quota is full.

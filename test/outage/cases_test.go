@@ -100,6 +100,11 @@ var namedOutages = map[string]outage{
 		faults:  []fault{{headerZeroed, hosts{1, 2, 3}}},
 		attempt: startEmpty.completeOn(1, 2, 3),
 	},
+	"damaged member directory renamed": {
+		size: 3, past: past{neverRestored, 1}, leader: 1,
+		faults:  []fault{{headerZeroed, hosts{1, 2, 3}}},
+		attempt: renameMember.completeOn(1, 2, 3),
+	},
 	"one machine gone without a quorum": {
 		size: 3, past: past{neverRestored, 1}, leader: 1,
 		faults: []fault{{destroyed, hosts{1}}, {dataDeleted, hosts{2}}},

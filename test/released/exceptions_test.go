@@ -4,6 +4,22 @@ package main
 // reason, and what TestReleased reports for each.
 func exceptions() map[string][]string {
 	return map[string][]string{
+		"the diagnosis finds data under any name, and says why it is not a source": {
+			"pkg/node.Data.Ignored: new",
+			"pkg/node.Data.Searched: new",
+			"pkg/node.Found.ByContent: new",
+			"pkg/node.Found.Doubt: new",
+			"pkg/topology.ControlPlane.BestDirectories: new",
+			"pkg/topology.ControlPlane.SearchResult: new",
+		},
+		"the diagnosis notices a quorum that has started empty": {
+			"pkg/node.Data.FirstSegment: new",
+			"pkg/node.Data.Written: new",
+			"pkg/topology.Node.HasWrites: new",
+		},
+		"the diagnosis does not take another etcd for the member": {
+			"pkg/node.Facts.PortHolder: new",
+		},
 		"restore warns of omitted members, also if the snapshot can be read only once": {
 			"pkg/restore.Plan.OldMembers: new",
 		},

@@ -14,4 +14,5 @@ const (
 	LastResort                  // the note with the condition for a restore
 	FreesSpace                  // in the database: a compaction, a defragmentation, or the end of the alarm
 	KeepsCopy                   // it saves newer data that a rejoin would only keep as files on the node
+	GivesUp                     // a rejoin that replaces the only copy of some keys, so only the user may start it
 )

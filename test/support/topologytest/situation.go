@@ -14,6 +14,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/etcd-restore/etcd-restore/internal/db/history"
 	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
@@ -272,6 +273,15 @@ func toOne() map[string]func(*topology.Input, int) {
 		}),
 		"moved away": report(func(r *topology.Report) {
 			r.Data.Others = []topology.Found{{Path: "/var/lib/etcd.old", Revision: 48211, Written: Noon.Add(-time.Minute)}}
+		}),
+		"with foreign data next to it": report(func(r *topology.Report) {
+			r.Data.Searched = []string{"/var/lib/etcd", "/var/lib"}
+			r.Data.Ignored = []topology.Found{{Path: "/var/lib/etcd/default", Revision: 90, Doubt: history.Unproven}}
+		}),
+		"searched": report(func(r *topology.Report) { r.Data.Searched = []string{"/var/lib/etcd", "/var/lib"} }),
+		"without its port": report(func(r *topology.Report) {
+			crash(r, "listen tcp 127.0.0.1:2379: bind: address already in use")
+			r.PortHolder = "127.0.0.1:2379 is used by another etcd (process 812 of etcd.service, with its data in /var/lib/etcd/default)"
 		}),
 		"just made": report(func(r *topology.Report) { // kubeadm init is running
 			written := r.Time.Add(-time.Minute)

@@ -21,7 +21,7 @@ func (r *recovering) end(ctx context.Context, last *remedy.Remedy) error {
 	r.report.Message = plane.Verdict.Message
 	switch {
 	case last.EmptyAndAlone():
-		return remedy.NoSource(r.fleet)
+		return remedy.NoSource(r.fleet, plane)
 	case last.Kind != remedy.Nothing:
 		r.report.Problems = plane.Findings
 		r.report.Runbook = plane.Runbook()

@@ -223,6 +223,9 @@ func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 	}
 	s.Loses = cmp.Or(page.Joined("; ", lost...), "none, as verified with the WALs of a majority of the members")
 	s.Notes = append(s.Notes, search.Passed...)
+	if !from.Complete {
+		s.Notes = append(s.Notes, search.Ignored()...)
+	}
 }
 
 func dateOf(t time.Time) string { return t.UTC().Format(time.DateTime) + "Z" }

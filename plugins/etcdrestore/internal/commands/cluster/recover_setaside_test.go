@@ -132,6 +132,15 @@ func age(t *testing.T, path string, by time.Duration) {
 	kit.Must(t, os.Chtimes(path, time.Time{}, time.Now().Add(-by)))
 }
 
+// zeroHeader overwrites the two meta pages of a database.
+func zeroHeader(t *testing.T, path string) {
+	t.Helper()
+	db, err := os.ReadFile(path)
+	kit.Must(t, err)
+	clear(db[:2*os.Getpagesize()])
+	kit.Must(t, os.WriteFile(path, db, 0o600))
+}
+
 // reset stops all members, and removes all their directories.
 func (p *past) reset(t *testing.T) {
 	t.Helper()
@@ -164,6 +173,13 @@ func (p *past) befall(t *testing.T, i int, event string) {
 		place(p.second[i], "", restoreAt, secondEnd)
 	case "first.old":
 		place(p.first[i], ".old", created, firstEnd)
+	case "member.bak":
+		place(p.first[i], "", created, firstEnd)
+		kit.Must(t, os.Rename(filepath.Join(m.DataDir, "member"), filepath.Join(m.DataDir, "member.bak")))
+	case "bad-member.bak":
+		place(p.first[i], "", created, firstEnd)
+		zeroHeader(t, datadir.DBPath(m.DataDir))
+		kit.Must(t, os.Rename(filepath.Join(m.DataDir, "member"), filepath.Join(m.DataDir, "member.bak")))
 	case "abandoned.old":
 		place(p.first[i], ".old", created, created/2)
 	case "second.new":
@@ -293,10 +309,14 @@ func TestSetAside(t *testing.T) {
 		{"abandoned.old,,", p.copied, "m1:etcd.old [backup other-source]"},
 		{"abandoned.old second.new,,", "", "m1:etcd.new [backup], m1:etcd.old given up"},
 		{"first.old, second,", "", "m2 [unproven divergent], m1:etcd.old divergent"},
+		{"member.bak,,", "", "m1:etcd/member.bak [backup]"},
+		{"member.bak,,", p.early, "m1:etcd/member.bak [backup other-source]"},
+		{"bad-member.bak,,", "", "m1:etcd/member.bak [backup repair]"},
 		{"half-restored,,", p.early, "early [backup]"},
 		{", second,", p.early, "m2 [unproven other-source]"},
 
 		{"other-ca,,", p.late, "late [backup divergent]"},
+		{"other-ca member.bak,,", p.early, "early [backup divergent loss], m1:etcd/member.bak loss"},
 		{"other-ca first.old,,", "", "m1:etcd.old [backup divergent]"},
 	} {
 		t.Run(c.outage, func(t *testing.T) {
@@ -311,17 +331,15 @@ func TestSetAside(t *testing.T) {
 	t.Run("guessed directory", p.guessed) // last, because it removes a manifest
 }
 
-// replaced loses the data after a restore, so that its old data is the newest.
+// replaced loses the data after a restore, so that its old data is the newest. That data is only the source without a backup.
 func (p *past) replaced(t *testing.T) {
 	p.arrange(t, "first.old,,")
-	for _, backup := range []string{"", p.early} {
-		for _, replaced := range []bool{false, true} {
-			chosen := remedy.Choose(p.Survey(t), backup != "")
-			chosen.Plane.Verdict.Older.Replaced = replaced
-			text := p.screenOf(t, chosen, backup).Words()
-			if strings.Contains(text, "REPLACED") != replaced {
-				t.Errorf("replaced is %t, and the screen is:\n%s", replaced, text)
-			}
+	for backup, want := range map[string]string{"": "m1:etcd.old [backup]", p.early: "early [backup], m1:etcd.old given up"} {
+		chosen := remedy.Choose(p.Survey(t), backup != "")
+		chosen.Plane.Nodes[0].Report.Data.Others[0].Replaced = true
+		s := p.screenOf(t, chosen, backup)
+		if got := p.summary(t, s); got != want || strings.Contains(s.Words(), "REPLACED") != (backup == "") {
+			t.Errorf("got %s, want %s\n%s", got, want, s.Words())
 		}
 	}
 }

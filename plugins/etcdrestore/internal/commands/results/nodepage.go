@@ -165,6 +165,9 @@ func (n nodePage) dataWords(p *page.Page) {
 	for _, o := range d.Others {
 		p.Fact("", "there is also %s at revision %d", o.Path, o.Revision)
 	}
+	for _, o := range d.Ignored {
+		p.Fact("", "%s is not used: %s", o.Path, o.Doubt.Words())
+	}
 	if d.WALFreeUnknown {
 		p.Fact("WAL:", "%s", d.WALPath)
 	} else if d.WALPath != "" {

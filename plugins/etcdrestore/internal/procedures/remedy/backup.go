@@ -7,10 +7,10 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/db/history"
 	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/save"
 )
 
 // given returns the argument, or nil.
@@ -45,6 +45,9 @@ func (s *Search) describe(ctx context.Context, from *Source) error {
 	from.Time = found.Time
 	from.Undated = found.Undated
 	from.data = data{Copy: found.Copy(), name: from.Name}
+	for _, m := range found.Listed {
+		from.listed = append(from.listed, schema.Member{Name: m.Name, PeerURLs: m.PeerURLs})
+	}
 	from.OtherCA = history.Disjoint(authorities, s.authorities())
 	from.stranger = len(authorities) == 0 && len(found.Listed) > 0 && !slices.ContainsFunc(found.Listed, s.isHere)
 	return nil
@@ -126,114 +129,16 @@ func (s *Search) newestBackup(ctx context.Context, given, own *Source) (*Source,
 		}
 		best = s.better(best, archived)
 	}
-	for _, dir := range s.promisingDirectories(own, useful) {
-		copied, err := s.directory(ctx, dir, given)
-		if err != nil {
-			s.pass(dir.name, err)
-		}
-		best = s.better(best, copied)
+	if s.Fleet.Set != nil {
+		return best, nil
 	}
-	if own == nil && s.Fleet.Set == nil {
+
+	best = s.better(best, s.firstUsable(ctx, s.promisingDirectories(own, useful), given))
+	if own == nil {
+		best = s.better(best, s.firstUsable(ctx, s.damagedDirectories(), given))
 		best = s.better(best, s.movedLog(ctx, given))
 	}
 	return best, nil
-}
-
-// movedLog returns the best complete replay of a directory with an empty database, or nil. etcd creates such a database in the
-// place of a deleted one, so only a replay shows whether the directory has data.
-func (s *Search) movedLog(ctx context.Context, given *Source) (best *Source) {
-	for _, dir := range s.directoriesAt(emptyRevision) {
-		from, err := s.saveDirectory(ctx, dir, given)
-		if err != nil || !from.covers(emptyRevision+1) {
-			continue
-		}
-		if err := s.describeDirectory(ctx, from, dir); err != nil {
-			s.pass(dir.name, err)
-			continue
-		}
-		best = s.better(best, s.offer(from))
-	}
-	return best
-}
-
-// promisingDirectories returns the best readable directory, if it is useful. If no member has data, it adds the last damaged one,
-// because people move a damaged database aside. Only a repair shows how far that reaches.
-func (s *Search) promisingDirectories(own *Source, useful func(history.Copy) bool) (all []data) {
-	if s.Fleet.Set != nil {
-		return nil
-	}
-	if old := s.Plane.Verdict.Older; old != nil {
-		mayBeLatest := own == nil && !old.Replaced && !old.Copy().AbandonedFor(history.Copy{Written: s.Plane.Time}) // its WAL may reach further than its database
-		if mayBeLatest || useful(history.Copy{Revision: old.Revision}) {
-			all = append(all, directoryData(s.Plane.Verdict.OlderOn, *old))
-		}
-	}
-	if damaged := s.directoriesAt(unreadableRevision); own == nil && len(damaged) > 0 {
-		all = append(all, slices.MaxFunc(damaged, func(a, b data) int { return a.Written.Compare(b.Written) }))
-	}
-	return all
-}
-
-// The revisions that a survey reports for databases without keys.
-const (
-	unreadableRevision = 0
-	emptyRevision      = 1
-)
-
-// directoriesAt returns the other directories whose database has a revision, unless a run has replaced them.
-func (s *Search) directoriesAt(revision int64) (all []data) {
-	for _, n := range s.Plane.Nodes {
-		if n.Report == nil {
-			continue
-		}
-		for _, f := range n.Report.Data.Others {
-			if f.Revision == revision && !f.Replaced {
-				all = append(all, directoryData(n.Name, f))
-			}
-		}
-	}
-	return all
-}
-
-// directory returns the salvage of a directory on a node. given may be nil.
-func (s *Search) directory(ctx context.Context, dir data, given *Source) (*Source, error) {
-	from, err := s.saveDirectory(ctx, dir, given)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.describeDirectory(ctx, from, dir); err != nil {
-		return nil, err
-	}
-	return s.offer(from), nil
-}
-
-// describeDirectory sets the facts of a salvaged directory.
-func (s *Search) describeDirectory(ctx context.Context, from *Source, dir data) error {
-	if err := s.describe(ctx, from); err != nil {
-		return err
-	}
-	dir.Members = from.data.Members
-	dir.Revision = from.Revision
-	dir.Restored = history.Point{Revision: from.Revision, Index: from.data.Committed}.FollowsRestore()
-	from.data = dir
-	from.Time = dir.Written
-	from.Undated = false
-	return nil
-}
-
-// saveDirectory replays the log of a directory on the user's backup, if its own database cannot be repaired.
-func (s *Search) saveDirectory(ctx context.Context, dir data, given *Source) (*Source, error) {
-	alone, err := s.save(ctx, save.Request{From: dir.name})
-	repaired := err == nil && !alone.Partial()
-	if repaired || dir.Revision > emptyRevision || given == nil || given.facts().OtherCA {
-		return alone, err
-	}
-	replayed, replayErr := s.save(ctx, save.Request{From: dir.name, Base: given.Path})
-	if replayErr != nil || replayed.Partial() {
-		return alone, err
-	}
-	replayed.Base = given.Name
-	return replayed, nil
 }
 
 // archived returns the state of an archive, or nil if its end is not useful.

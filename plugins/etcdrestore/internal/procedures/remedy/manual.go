@@ -3,15 +3,16 @@ package remedy
 import (
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/effect"
 	"github.com/etcd-restore/etcd-restore/internal/base/runner"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 )
 
 // WithoutRejoins returns the steps of the verdict for a user of recover. A new diagnosis takes the place of the rejoin of each
-// named host, because only recover shows the data that a rejoin sets aside.
+// named host, because only recover shows the data that a rejoin sets aside. A rejoin that recover refuses stays.
 func WithoutRejoins(plane *topology.ControlPlane) (steps []topology.Step) {
 	for _, s := range plane.Verdict.Steps {
-		if n := plane.Node(s.Node); s.Do == topology.DoRejoin && n != nil && n.Host != "" {
+		if n := plane.Node(s.Node); s.Do == topology.DoRejoin && n != nil && n.Host != "" && plane.EffectOf(s) != effect.GivesUp {
 			s = topology.Step{Do: topology.DoStatus}
 		}
 		steps = append(steps, s)

@@ -25,6 +25,7 @@ type data struct {
 	history.Copy
 	name      string
 	directory *topology.Found // nil for other data
+	node      string          // with that directory
 }
 
 // memberData returns the current data of a node with a report. Its revision omits the log, whose entries may not be writes.
@@ -34,20 +35,8 @@ func memberData(n *topology.Node) data {
 	return data{Copy: c, name: n.Name}
 }
 
-// hasWrites reports whether the database or the log of a node can be read, and has more than etcd creates by itself.
-func hasWrites(n *topology.Node) bool {
-	if n.Report == nil || !n.Report.Role.HasEtcd() || n.Report.StartedEmpty() || n.State == topology.Emptied {
-		return false
-	}
-	if n.Report.Revision() > 1 {
-		return true
-	}
-	log := n.Report.Data.Log
-	return log != nil && log.LastTerm > 1 // the first leader has term 2
-}
-
 func directoryData(node string, f topology.Found) data {
-	return data{Copy: f.Copy(), name: nodepath.Path{Node: node, File: f.Path}.String(), directory: &f}
+	return data{Copy: f.Copy(), name: nodepath.Path{Node: node, File: f.Path}.String(), directory: &f, node: node}
 }
 
 // directories returns the data in the other directories of a node.
@@ -157,7 +146,7 @@ func (r *Remedy) compareRejoining() {
 		switch {
 		case n.State == topology.Emptied && n.Report.Revision() > 1: // clients can write to it until it stops
 			r.SetAside = append(r.SetAside, memberData(n).aside(Divergent))
-		case !hasWrites(n):
+		case !n.HasWrites():
 		case n.State == topology.Damaged && r.wasPartOf(n, serving):
 			others = append(others, memberData(n))
 		default:
@@ -182,7 +171,7 @@ func (s *Search) SetAsideBy(from *Source) []SetAside {
 	others := slices.Clone(s.read)
 	for i := range s.Plane.Nodes {
 		n := &s.Plane.Nodes[i]
-		if hasWrites(n) {
+		if n.HasWrites() {
 			others = append(others, memberData(n))
 		}
 		others = append(others, directories(n)...)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
@@ -13,7 +14,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/save"
 )
@@ -35,7 +38,8 @@ type Source struct {
 	Loan *fleet.Loan `json:"-"` // instead of Path
 
 	argument bool
-	stranger bool // no CA is known, and none of its members has the name or address of a node
+	stranger bool            // no CA is known, and none of its members has the name or address of a node
+	listed   []schema.Member // the members in a backup or a directory
 	data     data
 
 	described *nodeapi.Remote // nil unless a node has described the snapshot
@@ -118,16 +122,44 @@ func (s *Search) Best(ctx context.Context) (*Source, error) {
 	if best := s.better(own, backup); best != nil {
 		return best, ctx.Err()
 	}
-	return nil, NoSource(s.Fleet)
+	return nil, NoSource(s.Fleet, s.Plane, s.Passed...)
 }
 
-// NoSource returns the error for nodes without any data. Such nodes do not know the other members either.
-func NoSource(f *fleet.Fleet) error {
+// NoSource returns the error for nodes without any data. Such nodes do not know the other members either. passed describes the
+// data that was tried.
+func NoSource(f *fleet.Fleet, plane *topology.ControlPlane, passed ...string) error {
 	advice := "give your newest snapshot or archive: " + f.Command("recover SNAPSHOT")
 	if f.Set == nil {
 		advice = "if there are other members, add their hosts with --ssh; otherwise " + advice
 	}
-	return hint.New(fmt.Errorf("%w: no member has usable data, and no backup is known", ErrManual), "%s", advice)
+	if dir := unprovenDirectory(plane); dir != "" {
+		advice += "; if you know that " + dir + " has this cluster's data, make that snapshot from it: " +
+			f.Command("save SNAPSHOT --tail include --node "+hint.Path(dir))
+	}
+
+	text := "no member has usable data, and no backup is known." + plane.SearchResult()
+	for _, sentence := range passed {
+		text += " " + sentence + "."
+	}
+	return hint.New(fmt.Errorf("%w: %s", ErrManual, strings.TrimSuffix(text, ".")), "%s", advice)
+}
+
+// unprovenDirectory returns NODE:PATH of the data with the highest revision that only the user can choose, or "".
+func unprovenDirectory(plane *topology.ControlPlane) (name string) {
+	highest := int64(emptyRevision)
+	for _, n := range plane.Nodes {
+		if n.Report == nil {
+			continue
+		}
+		for _, f := range n.Report.Data.Ignored {
+			mayBeOwn := f.Doubt == history.Unproven || f.Doubt == history.OnlyDatabase
+			if mayBeOwn && f.Revision > highest {
+				name = directoryData(n.Name, f).name
+				highest = f.Revision
+			}
+		}
+	}
+	return name
 }
 
 // RisksOf returns the risks of a restore from a source.
