@@ -154,6 +154,9 @@ func checkEnd(ctx context.Context, path string, log *Log, applied uint64, lastKe
 		if a, _ := r.log.anchorBefore(maxRevision, applied); a.revision > lastKey && a.revision >= compacted {
 			return fmt.Errorf("%.0w%s lacks revision %d, which entry %d has written", snapshot.ErrCorrupt, path, a.revision, a.index)
 		}
+		if u, found := r.seenAfter(max(lastKey, compacted), applied); found {
+			return fmt.Errorf("%.0w%s lacks revision %d, which a page has, and entry %d expects", snapshot.ErrCorrupt, path, u.expected, u.index)
+		}
 		// Later commits may have reused the pages of a stale root.
 		later := slices.DeleteFunc(slices.Clone(f.roots), func(at *root) bool {
 			return at.index <= applied || at.compacted < compacted || !r.log.continues(at)
@@ -177,6 +180,23 @@ func checkEnd(ctx context.Context, path string, log *Log, applied uint64, lastKe
 		}
 		return ctx.Err()
 	})
+}
+
+// seenAfter returns an update up to the entry applied whose client has read a write of the log above a revision. That write
+// precedes the update, even if it is no anchor, like a put with ignore_value.
+func (r *Remains) seenAfter(revision int64, applied uint64) (u update, found bool) {
+	written := map[update]bool{}
+	for rec := range r.records() {
+		if rec.main > revision && rec.isPut() && !r.isUnlogged(rec) {
+			written[update{key: rec.key, expected: rec.main}] = true
+		}
+	}
+	for _, u := range r.log.updates {
+		if u.index <= applied && written[update{key: u.key, expected: u.expected}] {
+			return u, true
+		}
+	}
+	return update{}, false
 }
 
 // addPages scans all pages of a probed file, until ctx ends.
