@@ -30,7 +30,7 @@ func (m *Machine) checkRollback(ctx context.Context) error {
 
 	err := m.checkEtcdClient(ctx)
 	if err == nil {
-		err = m.All().Each(ctx, checkReachable)
+		err = m.All().Each(ctx, func(c Component, ctx context.Context) error { return checkReachable(ctx, c) })
 	}
 	if err == nil || ctx.Err() != nil {
 		return ctx.Err()
@@ -55,7 +55,7 @@ func (m *Machine) checkEtcdClient(ctx context.Context) error {
 const reachTries = 3
 
 // checkReachable returns an error if the container runtime or systemd does not report the state of a component.
-func checkReachable(c Component, ctx context.Context) error { //nolint:revive // the order that List.Each requires
+func checkReachable(ctx context.Context, c Component) error {
 	for try := 1; ; try++ {
 		err := c.Stopped(ctx)
 		if err == nil || errors.Is(err, controlplane.ErrNotStopped) {
