@@ -93,6 +93,9 @@ func (l *Loss) Details() []string {
 	return append(lost, unproven...)
 }
 
+// anyRevision is the value of StaleBefore if no revision limits the loss.
+const anyRevision = 1<<53 - 1
+
 // Sentences is like Details, but separates the known losses from what is only not proven. A sentence names a limited number of items.
 func (l *Loss) Sentences(limit int) (lost, unproven []string) {
 	ranges := LostKeys{Count: len(l.Revisions)}
@@ -123,7 +126,10 @@ func (l *Loss) Sentences(limit int) (lost, unproven []string) {
 		l.Stale.sentence("keys whose values may be outdated or wrong", limit),
 		l.Revived.sentence("keys that may be back from deletion", limit),
 	)
-	if l.StaleBefore > 0 {
+	switch {
+	case l.StaleBefore >= anyRevision:
+		unproven = append(unproven, "any key may be missing, outdated or deleted")
+	case l.StaleBefore > 0:
 		unproven = append(unproven, fmt.Sprintf("any key that is older than revision %d may be missing, outdated or deleted", l.StaleBefore))
 	}
 	for _, doubt := range l.Doubts {
