@@ -67,7 +67,7 @@ func (c *ControlPlane) keepersOfKeys(serving []*Node) (keepers []*Node) {
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		follows := n.State.up() && !slices.Contains(c.ahead(), n) // it may only have answered later than the others
-		if n.Excluded || follows || !n.HasWrites() {
+		if follows || !n.HasWrites() {
 			continue
 		}
 		if !slices.ContainsFunc(serving, func(s *Node) bool { return !s.Report.beganEmptyAfter(n.Report) }) {
@@ -122,14 +122,15 @@ func (r *Report) sharesKubernetes(other *Report) bool {
 	return r.System != "" && r.System == other.System
 }
 
-// movedKeys returns the directories with more keys than an etcd without Kubernetes has, if all its serving members have
-// begun after their last change.
+// movedKeys returns the directories that an etcd without Kubernetes had before all its serving members began. Members that are
+// replaced one by one leave such directories, too, but get new IDs, and reach further.
 func (c *ControlPlane) movedKeys(serving []*Node) []spare {
 	return slices.DeleteFunc(c.directories(), func(s spare) bool {
 		knewIt := func(n *Node) bool {
 			return n.Report.System != "" || !n.Report.foundedAfter(s.dir.Written.Add(-time.Second)) // a script moves and starts within one second
 		}
 		givenUp := s.facts.GivenUp || s.facts.AbandonedFor(history.Copy{Written: c.Time})
-		return givenUp || s.dir.Revision <= c.served() || slices.ContainsFunc(serving, knewIt)
+		replaced := s.dir.MemberID != s.node.Report.Data.MemberID && s.dir.Revision <= c.served()
+		return givenUp || replaced || slices.ContainsFunc(serving, knewIt)
 	})
 }

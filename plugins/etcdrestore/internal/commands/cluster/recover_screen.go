@@ -206,6 +206,9 @@ func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 	if s.asideText(remedy.Divergent, remedy.Loss) != "" {
 		lost = append(lost, "the writes that exist only in the data that is set aside")
 	}
+	if names := writtenSinceEmpty(search.Plane); len(names) > 0 {
+		lost = append(lost, "the writes since etcd on "+english.List(names)+" has started empty")
+	}
 	if slices.Contains(s.Risks, remedy.Unproven) {
 		lost = append(lost, "possibly the last writes before the outage: no majority of the WALs confirms that "+from.Name+" has them")
 	}
@@ -226,6 +229,16 @@ func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 	if !from.Complete {
 		s.Notes = append(s.Notes, search.Ignored()...)
 	}
+}
+
+// writtenSinceEmpty returns the members without Kubernetes that have started empty, and to which clients have written since.
+func writtenSinceEmpty(plane *topology.ControlPlane) (names []string) {
+	for _, n := range plane.Nodes {
+		if n.State == topology.Emptied && n.Report.StartedEmpty() && n.Report.System == "" && n.Report.Revision() > 1 {
+			names = append(names, n.Name)
+		}
+	}
+	return names
 }
 
 func dateOf(t time.Time) string { return t.UTC().Format(time.DateTime) + "Z" }

@@ -46,6 +46,9 @@ func TestOnlyCopyStays(t *testing.T) {
 				steps := WithoutRejoins(plane)
 				saves := slices.Contains(steps, topology.Step{Do: topology.DoSave, Node: "cp1"})
 				rejoins := slices.Contains(steps, topology.Step{Do: topology.DoRejoin, Node: "cp1"})
+				if RestoreWithout(plane) != nil {
+					t.Errorf("%s: the next step is recover again, which would print the same steps", fate)
+				}
 				if r.Kind != Manual || !saves || !rejoins {
 					t.Errorf("%s next to revision %d: %s, with the steps %v: %s", fate, revision, r.Kind, steps, plane.Verdict.Message)
 				}
@@ -76,11 +79,11 @@ func TestOlderMemberRejoins(t *testing.T) {
 // All members have started empty next to their moved data. After the first write, the user has to choose.
 func TestMovedOnAllMembers(t *testing.T) {
 	t.Parallel()
-	for revision, want := range map[int64]Kind{1: Restore, 30: Manual} {
+	for revision, want := range map[int64]Kind{1: Restore, 30: Manual, 90000: Manual} {
 		in := emptyQuorum(t, "moved away", revision)
 		first, second := in.Answers[0].Report, in.Answers[1].Report
 		first.Data.Began, first.Data.Revision, first.Data.HighestRevision = second.Data.Began, revision, revision
-		first.Data.FirstSegment = true
+		first.Data.FirstSegment, first.Data.Others[0].MemberID = true, first.Data.MemberID
 		first.Data.ConsistentIndex, first.Health.Revision = second.Data.ConsistentIndex, revision
 		if r := choose(t, in); r.Kind != want || !strings.Contains(r.Plane.Verdict.Message, "etcd.old") {
 			t.Errorf("at revision %d: %s: %s", revision, r.Kind, r.Plane.Verdict.Message)

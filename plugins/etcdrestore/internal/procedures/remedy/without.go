@@ -15,12 +15,12 @@ type Without struct {
 }
 
 // RestoreWithout returns what the user has to give up for the restore that the diagnosis advises. It returns nil for a
-// split brain, if no restore is advised, or if nothing has to be given up.
+// split brain or members with different data, if no restore is advised, or if nothing has to be given up.
 func RestoreWithout(plane *topology.ControlPlane) *Without {
 	steps := plane.Verdict.Steps
 	exclude := stillToExclude(plane)
 	destroyed := plane.MayContinue()
-	if plane.Verdict.State == topology.StateSplit || !slices.ContainsFunc(steps, plansRestore) {
+	if plane.Verdict.State == topology.StateSplit || plane.Divergent || !slices.ContainsFunc(steps, plansRestore) {
 		return nil
 	}
 	if len(exclude) == 0 && len(destroyed) == 0 {
