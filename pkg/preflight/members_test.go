@@ -8,6 +8,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 const three = "cp1=https://127.0.0.11:2380,cp2=https://127.0.0.12:2380,cp3=https://127.0.0.13:2380"
@@ -40,6 +41,7 @@ func TestMembers(t *testing.T) {
 // address without a route does not.
 func TestMembersReachable(t *testing.T) {
 	t.Parallel()
+	need.Long(t) // it waits for a timeout
 	plan := func(others string) func(*testing.T, *world) {
 		return func(t *testing.T, w *world) {
 			w.old(t, three)

@@ -1,5 +1,5 @@
-// Command tally runs go test, prints its usual output, and then the number of skipped tests, their reasons, and the
-// command that runs them.
+// Command tally runs go test, prints its usual output, and then the reasons for skipped tests and the command that runs
+// them. Its last line has the number of tests with each result.
 //
 //	tally [-strict] [-expect FILE] [-complete FILE] go test ARGS...
 package main
@@ -65,6 +65,7 @@ func run(args []string, out, errOut io.Writer) int {
 		}
 	}
 	printSkips(out, r.skipped, os.Geteuid() == 0)
+	fmt.Fprintln(out, r.total(code))
 	return code
 }
 

@@ -22,6 +22,7 @@ type report struct {
 	verbose bool
 	queue   []*suite // packages that are not completely printed, in the order of their start
 	passed  []string // names of tests
+	failed  int
 	skipped []skip
 
 	complete completion
@@ -67,12 +68,24 @@ func (r *report) handle(e event) {
 		switch e.Action {
 		case "pass":
 			r.passed = append(r.passed, e.Test)
+		case "fail":
+			r.failed++
 		case "skip":
 			r.skipped = append(r.skipped, skip{e.Package, e.Test, reasonIn(s.logs[e.Test])})
 		}
 		delete(s.logs, e.Test)
 	}
 	r.flush()
+}
+
+// total returns the number of tests and subtests with each result. code is the exit code, because a run can fail without a
+// failed test.
+func (r *report) total(code int) string {
+	text := fmt.Sprintf("Tests: %d passed, %d failed, %d skipped.", len(r.passed), r.failed, len(r.skipped))
+	if code != 0 && r.failed == 0 {
+		text += " But the run has FAILED: see the errors above."
+	}
+	return text
 }
 
 // suite returns the suite of a package, and adds it to the queue if it is new.

@@ -30,6 +30,7 @@ func TestTally(t *testing.T) {
 	}{
 		"go test -run Pass|Skip ./a ./empty": {0, []string{
 			"ok  \tm/a", "[no test files]", "tests: 3\n     2  needs root\n     1  needs a long run", "make test-long\n", "needs-lab",
+			"passed, 0 failed, 3 skipped.\n",
 		}},
 		"-strict go test -run Pass|Skip ./a":       {1, []string{"m/a: TestSkip/case was skipped: needs root"}},
 		"-expect stale go test -run Pass|Skip ./a": {1, []string{"stale:1: ", "stale:2: ", "matches Removed"}},
@@ -37,9 +38,9 @@ func TestTally(t *testing.T) {
 			"--- PASS: TestPass/one_case", "=== NAME  TestPass\n    a_test.go:12: chatter", "Skipped tests: 0\n",
 		}},
 		"go test -run Pass|Fail|Panic ./a ./broken": {1, []string{
-			"no newline\n--- FAIL: TestFail", "first\n        second\n", "panic: broken", "undefined: missing", "FAIL\tm/a",
+			"no newline\n--- FAIL: TestFail", "first\n        second\n", "panic: broken", "undefined: missing", "FAIL\tm/a", "passed, 2 failed, 0 skipped.\n",
 		}},
-		"go test -run Hang -timeout 1s ./a": {1, []string{"test timed out", "FAIL\tm/a"}},
+		"go test -run Hang -timeout 1s ./a": {1, []string{"test timed out", "FAIL\tm/a", "0 passed, 0 failed, 0 skipped. But the run has FAILED"}},
 		"go test -count=x ./a":              {2, []string{"invalid value"}},
 		"-expect invalid go test ./a":       {2, []string{"invalid:1: "}},
 		"-expect nothing go test ./a":       {2, []string{"no pattern"}},

@@ -8,10 +8,12 @@ import (
 )
 
 // essential contains, by package, the tests that use etcd 3.7 in a short run, too. They save, restore, salvage and
-// archive. "make test" only has time for a few.
+// archive, also on the PVCs of a StatefulSet. "make test" only has time for a few.
 var essential = map[string][]string{
-	"pkg/archiver": {"TestEveryMomentHasTheHashOfTheServer"},
-	"pkg/drill":    {"TestDrill"},
+	"pkg/archiver":          {"TestEveryMomentHasTheHashOfTheServer"},
+	"pkg/drill":             {"TestDrill"},
+	"pkg/nodevolume":        {"TestRestore", "TestCopy"},
+	"procedures/setrestore": {"TestStatefulSetRefusals", "TestRollbackAfterFailure"},
 	"test/integration": {
 		"TestGoesOnAsBefore", "TestCompact", "TestCopiedDatabase", "TestRevisionProof",
 		"TestRunbookQuorumLost", "TestRunbookAllMembersDead", "TestRunbookNothingBackedUp",
