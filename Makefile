@@ -10,7 +10,7 @@ export AWS_EC2_METADATA_DISABLED = true
 FUZZTIME ?= 1m
 
 # The compiler, the linker and analyzers are faster with fewer garbage collections. Tests do not inherit this.
-build node-programs servers needs-lab vet release-tools test test-long: export GOGC = 400
+build node-programs servers needs-lab vet release-tools test compile-tests test-long: export GOGC = 400
 
 .PHONY: help
 help: ## Show this list
@@ -75,17 +75,21 @@ servers: ## Build the real etcd 3.5, 3.6 and 3.7, and the object stores that the
 # they compute.
 ATONCE := $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 
-# go test, followed by the number of skipped tests and their reasons.
+# go test, followed by the reasons for skipped tests, and the number of tests with each result.
 GOTEST = go run ./test/cmd/tally $(TALLYFLAGS) go test
 
 PACKAGES = ./...
 
 .PHONY: test
-test: PACKAGES = $$(go list -find ./... | grep -vE $(call listed,long-packages))
+test compile-tests: PACKAGES = $$(go list -find ./... | grep -vE $(call listed,long-packages))
 test: ## Run the short tests, some with a real etcd, in a few minutes
 	go run ./test/servers 3.7
-	$(GOTEST) -p $(ATONCE) -vet=off -short -timeout 1h $(TESTFLAGS) $(PACKAGES)
 	@echo 'make test-long also runs the packages in test/long-packages.txt.'
+	$(GOTEST) -p $(ATONCE) -vet=off -short -timeout 1h $(TESTFLAGS) $(PACKAGES)
+
+.PHONY: compile-tests
+compile-tests: # for .ci/run, whose ordinary user cannot keep what it compiles
+	go list -export -test ./test/cmd/tally $(PACKAGES) >/dev/null
 
 .PHONY: quick
 quick: test ## The same as make test
@@ -126,10 +130,18 @@ E2E_PARALLEL ?= 3
 # The lines of a list below test/, as one regular expression.
 listed = "$$(grep '^[^\#]' test/$(1).txt | paste -sd '|')"
 E2E = -skip $(call listed,e2e/full)
+E2E_PACKAGES = ./test/e2e ./test/undo ./test/link ./test/outage
 
 .PHONY: e2e
 e2e: needs-lab ## Restore real kubeadm clusters, as root (LAB_NUMBER, KUBERNETES, ETCD as for the lab)
-	$(GOTEST) -tags e2e,grpcnotrace -count=1 -timeout 4h -p 1 -parallel $(E2E_PARALLEL) $(TESTFLAGS) $(E2E) ./test/e2e ./test/undo ./test/link ./test/outage
+	$(GOTEST) -tags e2e,grpcnotrace -count=1 -timeout 4h -p 1 -parallel $(E2E_PARALLEL) $(TESTFLAGS) $(E2E) $(E2E_PACKAGES)
+
+.PHONY: e2e-quick
+e2e-quick: LABFLAGS =
+e2e-quick: TALLYFLAGS = -strict -expect test/e2e/quick.txt
+e2e-quick: E2E = -run $(call listed,e2e/quick)
+e2e-quick: E2E_PACKAGES = ./test/e2e ./test/outage
+e2e-quick: e2e ## restore and recover on one small cluster, in a few minutes
 
 .PHONY: e2e-ci
 e2e-ci: TALLYFLAGS = -strict -expect test/e2e/ci.txt
@@ -150,9 +162,11 @@ needs-root:
 	@test "$$(uname -s) $$(id -u)" = 'Linux 0' || { \
 		echo 'This runs a kubeadm cluster on this machine, for which it needs Linux and root: see docs/dev/lab.md.'; exit 1; } >&2
 
+LABFLAGS = --inhabited
+
 .PHONY: needs-lab
 needs-lab: needs-root
-	test/lab/lab build --inhabited
+	test/lab/lab build $(LABFLAGS)
 
 SALVAGE_ROUNDS ?= 20
 
@@ -213,8 +227,9 @@ deadcode: # the program exits with 0 if it finds something
 	@found=$$($(LINT) deadcode -test $(ALLTAGS) ./...) && { test -z "$$found" || { echo "$$found"; exit 1; }; }
 
 .PHONY: compiled
-compiled: ## Count the lines that CI compiles, and name the libraries that it compiles in several versions
-	go run ./test/cmd/compiled
+compiled: ## Name the libraries of the product that a module below test/ has in another version, so that Go compiles them twice
+	@awk '$$2 !~ /^v[0-9]/ { next } FILENAME == "go.mod" { ours[$$1] = $$2; next } $$1 in ours && ours[$$1] != $$2 { print FILENAME ": " $$1, $$2 ", not " ours[$$1] }' \
+		go.mod test/tools/go.mod test/servers/v3.?/go.mod test/servers/s3/go.mod test/lab/*/go.mod test/lab/kubernetes/v1.37/go.mod
 
 .PHONY: docs
 docs: ## Write docs/cli, what --help says, and docs/schemas, what JSON looks like

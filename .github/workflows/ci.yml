@@ -1,5 +1,4 @@
-# Runs what everyone runs at home: .ci/run, on a machine of its own, as root, and
-# make test-release on another.
+# Runs each step of .ci/run as root on a machine of its own, and make test-release on another.
 name: ci
 on:
   push:
@@ -12,6 +11,10 @@ concurrency:
   cancel-in-progress: true
 jobs:
   run:
+    strategy:
+      fail-fast: false
+      matrix:
+        step: [lint, demo, test, data, cluster, long, race, e2e]
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:
@@ -20,9 +23,9 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/go
         with:
-          cache: ci
-      - name: .ci/run
-        run: sudo --preserve-env=HOME env "PATH=$PATH" .ci/run
+          cache: ci-${{ matrix.step }}
+      - name: .ci/run ${{ matrix.step }}
+        run: sudo --preserve-env=HOME env "PATH=$PATH" .ci/run ${{ matrix.step }}
       - name: make root's files readable for the cache
         if: always()
         run: sudo chown -R "$USER" ~/.cache ~/go

@@ -22,7 +22,7 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/go
         with:
-          cache: ci
+          cache: ci-e2e
       - name: .ci/packages
         run: sudo .ci/packages
       - name: make test-all

@@ -1,5 +1,6 @@
 // Package e2e restores real kubeadm clusters. Its tests have the build tag e2e. Run them with:
 //
+//	make e2e-quick   # the tests in quick.txt
 //	make e2e-ci      # the tests in ci.txt, which CI runs
 //	make e2e         # all tests that are not in full.txt
 //	make e2e-full    # also the tests in full.txt, and interruptions at every line of the journal

@@ -37,7 +37,7 @@ func TestListsMatch(t *testing.T) {
 	need.Long(t)
 	parts, err := ownParts()
 	kit.Must(t, err)
-	for _, list := range []string{"ci.txt", "full.txt"} {
+	for _, list := range []string{"quick.txt", "ci.txt", "full.txt"} {
 		text, err := os.ReadFile("../../e2e/" + list)
 		kit.Must(t, err)
 		for line := range strings.SplitSeq(string(text), "\n") {
