@@ -18,7 +18,7 @@ import (
 // a restore that it has completed. Users have all of these versions.
 func TestReleased(t *testing.T) {
 	s := setUp(t, lab.Options{})
-	for _, commit := range []string{"f50dec0", "3a8b26a", "95c4ab2", "3f6362ad", "3958cf95", "ccf756a0"} {
+	for _, commit := range []string{"f50dec0", "3a8b26a", "95c4ab2", "3f6362ad", "3958cf95", "ccf756a0", "a80fa6fc"} {
 		t.Run(commit, func(t *testing.T) { s.testReleased(t, commit) })
 	}
 }

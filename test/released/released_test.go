@@ -3,21 +3,20 @@ package main
 import (
 	"io/fs"
 	"maps"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 var root = filepath.Join("..", "..")
 
-// TestReleased checks that all interfaces of the release are still compatible, and that there are no new exported Go
-// names, methods or fields, which later releases would have to keep. The exceptions are intended changes.
+// TestReleased checks that the commands, flags, exit codes and JSON fields of the release are still compatible.
 func TestReleased(t *testing.T) {
 	t.Parallel()
-	readSources(t)
-	today := importsOfToday(t, "./pkg/...", "./plugins/...")
-	used, brokenNames := compile(t, "testdata/gonames", today)
-	broken := slices.Concat(brokenPromises(t), brokenNames, newGoNames(t, used, today))
+	broken := brokenPromises(t)
 	known := slices.Concat(slices.Collect(maps.Values(exceptions()))...)
 	for _, finding := range broken {
 		if !slices.Contains(known, finding) {
@@ -25,9 +24,7 @@ func TestReleased(t *testing.T) {
 		}
 	}
 	if t.Failed() {
-		t.Log("Users rely on released names: keep them, at least as an alias or a wrapper.\n" +
-			"Do not export new Go names: move them to an internal package, or begin them with a lowercase letter.\n" +
-			"If a change is intended, add the line with the reason to test/released/exceptions_test.go.")
+		t.Log("If users gain from the change, add the line with the reason to test/released/exceptions_test.go, and an upgrade step to the changelog.")
 	}
 	for _, finding := range known {
 		if !slices.Contains(broken, finding) {
@@ -36,14 +33,19 @@ func TestReleased(t *testing.T) {
 	}
 }
 
-// readSources reads the directories of all sources, so that go test does not use a cached result after a change. It
+// TestExamples compiles the examples of the release, and the other names in its pkg/README.md. They are the whole
+// promise to Go programs.
+func TestExamples(t *testing.T) {
+	t.Parallel()
+	readSources(t)
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "./testdata/examples/...").CombinedOutput(); err != nil || len(out) > 0 {
+		t.Errorf("%v\n%s", err, out) // a pattern without packages is only a warning
+	}
+}
+
+// readSources reads the directories of the library, so that go test does not use a cached result after a change. It
 // does not notice files that only the compiler has read.
 func readSources(t *testing.T) {
 	t.Helper()
-	for _, folder := range []string{"internal", "pkg", "plugins"} {
-		err := filepath.WalkDir(filepath.Join(root, folder), func(_ string, _ fs.DirEntry, err error) error { return err })
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
+	kit.Must(t, filepath.WalkDir(filepath.Join(root, "pkg"), func(_ string, _ fs.DirEntry, err error) error { return err }))
 }

@@ -1,5 +1,0 @@
-package released
-
-import "github.com/etcd-restore/etcd-restore/pkg/gone"
-
-var _ = gone.Gone
