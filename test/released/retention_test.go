@@ -72,3 +72,18 @@ func TestCopies(t *testing.T) {
 	r.expect(t, 0, append([]string{"archive", "copy", r.path("source"), r.path("thinned-copy")}, policy...)...)
 	r.requireStates(t, "thinned-copy", "thinned-copy")
 }
+
+// TestShortPolicies reads two archives of an etcd 3.7.5 with authentication. Version a80fa6fc has pruned them with --keep 6m
+// and --keep 0, and has recorded these policies. hashes.json has etcd's own hashes.
+func TestShortPolicies(t *testing.T) {
+	t.Parallel()
+	r := retained(unpack(t, "testdata/short.tar.zst"))
+	for _, name := range []string{"minutes", "zero"} {
+		r.requireStates(t, name, "minutes")
+		r.expect(t, 0, "restore", r.path(name), "--data-dir", r.path(name+".etcd"))
+		r.expect(t, 0, "archive", "prune", r.path(name), "--yes", "--keep=6min")
+		r.requireStates(t, name, "minutes")
+	}
+	r.glob(t, "minutes/policies/*", 1) // the same policy is not recorded again
+	r.glob(t, "zero/policies/*", 2)
+}

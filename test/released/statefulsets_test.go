@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
@@ -41,14 +43,11 @@ func TestStatefulSets(t *testing.T) {
 			t.Parallel()
 			for _, want := range outcomes { // one after the other, because they have the same address
 				t.Run(want.command, func(t *testing.T) {
-					n, flags := storedNamespace(t, stored)
-					out := expect(t, want.code, etcdrestore.Run, append(flags, want.command)...)
-					if !bytes.Contains(out, []byte(want.text)) {
-						t.Errorf("%q is missing in:\n%s", want.text, out)
-					}
+					n := storedNamespace(t, stored)
+					n.requireText(t, want.code, want.text, want.command)
 					n.requireKeys(t, want.keys)
 					var kept struct{ Items []struct{ Path string } }
-					out = expect(t, 0, etcdrestore.Run, append(flags, "prune", "-o", "json")...)
+					out := expect(t, 0, etcdrestore.Run, append(n.Flags, "prune", "-o", "json")...)
 					if kit.Must(t, json.Unmarshal(out, &kept)); (len(kept.Items) == 1) != want.keepsOld {
 						t.Fatalf("the old data: %s", out)
 					}
@@ -64,13 +63,46 @@ func TestStatefulSets(t *testing.T) {
 	}
 }
 
+// TestRollbacksInStatefulSets reads what version a80fa6fc has recorded about the last restore of a StatefulSet, which decides
+// whether rollback --to-old-data needs a run ID. The keys are those of TestStatefulSets.
+func TestRollbacksInStatefulSets(t *testing.T) {
+	t.Parallel()
+	const usage = 2
+	toOldData := []string{"rollback", "--to-old-data", "--yes"}
+	for stored, steps := range map[string]func(t *testing.T, n *namespace){
+		// A restore, and its complete rollback.
+		"returned": func(t *testing.T, n *namespace) {
+			n.requireText(t, usage, "restore 20270105T134828Z-6bfa has already been rolled back", toOldData...)
+			n.requireKeys(t, "early late ")
+		},
+		// The same, but the rollback was killed after its commit point.
+		"returning": func(t *testing.T, n *namespace) {
+			n.requireText(t, 0, "Restored", "resume")
+			n.requireKeys(t, "early late ")
+			n.requireText(t, usage, "restore 20270105T134840Z-f59c has already been rolled back", toOldData...)
+		},
+		// A restore of three members, and then a rejoin, which has replaced its plan and journal.
+		// The plan has the path /claim instead of a temporary one, and the journal has the hash of that text.
+		"rejoined": func(t *testing.T, n *namespace) {
+			n.requireKeys(t, "early ")
+			n.requireText(t, usage, "rollback 20270105T134853Z-c410 --to-old-data", "resume")
+		},
+	} {
+		t.Run(stored, func(t *testing.T) {
+			t.Parallel()
+			n := storedNamespace(t, stored)
+			steps(t, n)
+		})
+	}
+}
+
 type namespace struct {
 	settest.Namespace
 	Address string // of all members
 }
 
-// storedNamespace serves a stored namespace, and returns the flags that select its StatefulSet.
-func storedNamespace(t *testing.T, name string) (n *namespace, flags []string) {
+// storedNamespace serves a stored namespace.
+func storedNamespace(t *testing.T, name string) (n *namespace) {
 	t.Helper()
 	kit.NeedOwnNetwork(t)
 	dir := unpack(t, filepath.Join("testdata", "statefulsets", name+".tar.zst"))
@@ -90,12 +122,21 @@ func storedNamespace(t *testing.T, name string) (n *namespace, flags []string) {
 		m.ClientURL, m.PeerURL = fmt.Sprintf("http://%s:237%d", n.Address, i), fmt.Sprintf("http://%s:238%d", n.Address, i)
 	}
 	n.Serve(t, dir, etcd)
-	return n, n.Flags
+	return n
 }
 
 func (n *namespace) requireKeys(t *testing.T, want string) {
 	t.Helper()
 	if got := n.Keys(t); got != want {
 		t.Errorf("etcd has the keys %q, want %q", got, want)
+	}
+}
+
+// requireText runs a command for the StatefulSet that has to exit with a code, and to print a text.
+func (n *namespace) requireText(t *testing.T, code int, text string, args ...string) {
+	t.Helper()
+	out := expect(t, code, etcdrestore.Run, slices.Concat(n.Flags, args)...)
+	if !strings.Contains(strings.Join(strings.Fields(string(out)), " "), text) {
+		t.Errorf("%s: %q is missing in:\n%s", args, text, out)
 	}
 }
