@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	batchBytes   = 8 << 20 // size of the keys and values in one transaction, to limit memory
+	batchBytes   = 4 << 20 // size of the keys and values in one transaction, to limit memory
 	fillPercent  = 0.9     // same as in etcd's key bucket
 	batchEntries = 20_000  // maximum number of entries in one transaction
 )
@@ -20,38 +20,31 @@ const (
 // need to read all pages when it starts.
 func (c *Config) compact(ctx context.Context, f *snapshot.File, path string, d decision) error {
 	c.FS.At("create", path)
-	return guard(path, func() error {
-		db, err := openDB(path)
-		if err != nil {
+	return c.withDatabase(path, func(db *database) error {
+		db.bolt.AllocSize = 16 << 20
+
+		w := &batchWriter{db: db, data: make([]byte, 0, 2*batchBytes)}
+		if err := f.Entries(w.put); err != nil {
 			return err
 		}
-		defer db.Close()
-		db.AllocSize = 16 << 20
-
-		w := &batchWriter{db: db, begin: func() { c.FS.At("commit", path) }}
-		if err := f.Entries(func(bucket string, k, v []byte) error { return w.put(bucket, k, v) }); err != nil {
-			return w.abort(err)
-		}
 		if err := f.Live(ctx, d.restored(), c.Progress, func(k, v []byte) error { return w.put(schema.KeyBucket, k, v) }); err != nil {
-			return w.abort(err)
+			return err
 		}
 		if err := w.commit(); err != nil {
 			return err
 		}
 
-		db.NoFreelistSync = false
-		c.FS.At("commit", path)
-		if err := db.Update(createBuckets); err != nil {
+		db.bolt.NoFreelistSync = false
+		if err := db.update(createBuckets); err != nil {
 			return err
 		}
 
 		for _, edits := range c.edits() {
-			if err := c.apply(db, edits, d); err != nil {
+			if err := db.apply(edits, d); err != nil {
 				return err
 			}
 		}
-
-		return db.Close()
+		return nil
 	})
 }
 
@@ -72,15 +65,17 @@ func createBuckets(tx *bbolt.Tx) error {
 // bucket, because bbolt writes several buckets in random order, and the databases of members that are
 // restored on different hosts must be identical.
 type batchWriter struct {
-	db      *bbolt.DB
+	db      *database
 	bucket  string
-	begin   func() // called before each commit
-	tx      *bbolt.Tx
-	bytes   int
-	entries int
+	entries []entry // of the next transaction
+	data    []byte  // copies of their keys and values
 }
 
-func (w *batchWriter) put(bucket string, k, v []byte) (err error) {
+type entry struct{ key, value []byte }
+
+// put adds an entry. It copies k and v, because they point into the mapped snapshot: if that becomes unreadable, the
+// fault must occur here, and not in a transaction.
+func (w *batchWriter) put(bucket string, k, v []byte) error {
 	if bucket != w.bucket {
 		if err := w.commit(); err != nil {
 			return err
@@ -88,49 +83,40 @@ func (w *batchWriter) put(bucket string, k, v []byte) (err error) {
 		w.bucket = bucket
 	}
 
-	if w.tx == nil {
-		if w.tx, err = w.db.Begin(true); err != nil {
-			return err
-		}
-	}
-
-	b := w.tx.Bucket([]byte(bucket))
-	if b == nil {
-		if b, err = w.tx.CreateBucket([]byte(bucket)); err != nil {
-			return err
-		}
-	}
-
-	b.FillPercent = fillPercent
-	if err := b.Put(k, v); err != nil {
-		return err
-	}
-
-	w.bytes += len(k) + len(v)
-	w.entries++
-	if w.bytes >= batchBytes || w.entries >= batchEntries {
+	w.entries = append(w.entries, entry{w.store(k), w.store(v)})
+	if len(w.data) >= batchBytes || len(w.entries) >= batchEntries {
 		return w.commit()
 	}
 	return nil
 }
 
-func (w *batchWriter) commit() error {
-	if w.tx == nil {
-		return nil
-	}
-	w.begin()
-	tx := w.tx
-	w.tx = nil
-	w.bytes = 0
-	w.entries = 0
-	return tx.Commit()
+// store returns a copy of b, which is valid until the next commit.
+func (w *batchWriter) store(b []byte) []byte {
+	start := len(w.data)
+	w.data = append(w.data, b...)
+	return w.data[start:]
 }
 
-// abort rolls back the open transaction, and returns why.
-func (w *batchWriter) abort(why error) error {
-	if w.tx != nil {
-		_ = w.tx.Rollback() // ignore the error, because the file will be removed
-		w.tx = nil
+// commit writes the entries in one transaction.
+func (w *batchWriter) commit() error {
+	if len(w.entries) == 0 {
+		return nil
 	}
-	return why
+
+	err := w.db.update(func(tx *bbolt.Tx) error {
+		b, err := tx.CreateBucketIfNotExists([]byte(w.bucket))
+		if err != nil {
+			return err
+		}
+		b.FillPercent = fillPercent
+		for _, e := range w.entries {
+			if err := b.Put(e.key, e.value); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	w.entries = w.entries[:0]
+	w.data = w.data[:0]
+	return err
 }

@@ -3,9 +3,7 @@ package restore
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"os"
-	"runtime/debug"
 
 	"go.etcd.io/bbolt"
 
@@ -14,7 +12,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/datalock"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
 // edit changes the database at path for the new cluster, without reading all of its pages. Every transaction
@@ -34,18 +31,7 @@ func (c *Config) editWith(path string, d decision, steps ...edit) error {
 		return err
 	}
 
-	return guard(path, func() error {
-		db, err := openDB(path)
-		if err != nil {
-			return err
-		}
-		defer db.Close()
-
-		if err := c.apply(db, steps, d); err != nil {
-			return err
-		}
-		return db.Close()
-	})
+	return c.withDatabase(path, func(db *database) error { return db.apply(steps, d) })
 }
 
 func (c *Config) graft(path string) error {
@@ -61,64 +47,6 @@ func (c *Config) graft(path string) error {
 	return errors.Join(err, f.Close())
 }
 
-// openDB opens a database that no other process uses yet. It does not sync, because the finished file is
-// synced at the end. It uses a free list of the type array, because that always selects the first free page,
-// so that the databases of members that are restored on different hosts are identical.
-func openDB(path string) (*bbolt.DB, error) {
-	db, err := bbolt.Open(path, 0o600, &bbolt.Options{
-		NoSync: true, NoGrowSync: true, NoFreelistSync: true, FreelistType: bbolt.FreelistArrayType,
-	})
-	if err != nil {
-		return nil, fmt.Errorf("open %s: %w", path, err)
-	}
-	db.AllocSize = os.Getpagesize() // grow by the necessary size, not by 16 MiB
-	return db, nil
-}
-
-// guard calls fn, and converts panics of bbolt to errors. bbolt panics if the file is damaged, but also if
-// the disk fails or the file becomes shorter. So guard only returns ErrCorrupt if a scan finds damage.
-func guard(path string, fn func() error) (err error) {
-	old := debug.SetPanicOnFault(true)
-	defer func() {
-		debug.SetPanicOnFault(old)
-		if r := recover(); r != nil {
-			err = fmt.Errorf("bbolt cannot work with %s: %v", path, r)
-			if damage := scan(path); boltfile.IsDamage(damage) {
-				err = fmt.Errorf("%w: %w: %w", snapshot.ErrCorrupt, err, damage)
-			}
-		}
-	}()
-	return fn()
-}
-
-// scan reads all buckets of a database, and returns an error if it is damaged.
-func scan(path string) error {
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-
-	info, err := file.Stat()
-	if err != nil {
-		return err
-	}
-
-	db, err := boltfile.New(file, info.Size())
-	if err != nil {
-		return err
-	}
-	defer db.Close()
-
-	buckets, err := db.Buckets()
-	for _, b := range buckets {
-		if err == nil {
-			err = db.Walk(b, func(_, _ []byte) error { return nil })
-		}
-	}
-	return err
-}
-
 // edits returns all edits, grouped by transaction. The members are in their own transaction, because bbolt
 // writes the buckets of a transaction in random order, and both the members and the keys can need whole
 // pages. The databases of members that are restored on different hosts must be identical.
@@ -132,9 +60,8 @@ func (c *Config) edits() [][]edit {
 type edit func(*bbolt.Tx, decision) error
 
 // apply applies the edits of one transaction.
-func (c *Config) apply(db *bbolt.DB, edits []edit, d decision) error {
-	c.FS.At("commit", db.Path())
-	return db.Update(func(tx *bbolt.Tx) error {
+func (db *database) apply(edits []edit, d decision) error {
+	return db.update(func(tx *bbolt.Tx) error {
 		for _, e := range edits {
 			if err := e(tx, d); err != nil {
 				return err

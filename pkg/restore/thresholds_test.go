@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
@@ -19,7 +20,7 @@ func TestBatches(t *testing.T) {
 		db, err := openDB(filepath.Join(t.TempDir(), "db"))
 		kit.Must(t, err)
 		commits, entries := 0, 0
-		w := &batchWriter{db: db, begin: func() { commits++ }}
+		w := &batchWriter{db: &database{bolt: db, fs: durable.FS{Boundary: func(_, _ string) { commits++ }}}}
 		for i := range tc.entries {
 			kit.Must(t, w.put("key", fmt.Appendf(nil, "%08d", i), make([]byte, tc.size)))
 		}
