@@ -86,7 +86,7 @@ func TestTwoHolders(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	got := runWith(t.Context(), nil, "verify", archive, "--archive-key", filepath.Join(ann, "archive-read.key"))
-	if got.code != 0 || strings.Count(got.out, "\nok ") != 1 || strings.Count(got.out, "\nnot read ") != 1 || !strings.Contains(got.out, "NOT ALL READ") {
+	if got.code != 1 || strings.Count(got.out, "\nok ") != 1 || strings.Count(got.out, "\nnot read ") != 1 || !strings.Contains(got.out, "NOT ALL READ") {
 		t.Errorf("%+v", got)
 	}
 }

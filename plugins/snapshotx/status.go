@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
@@ -22,14 +21,12 @@ func NewCmdStatus(streams Streams, opts *Options) *cobra.Command {
 		Use:   "status FILE",
 		Short: "Show revision, hash and size of a snapshot",
 		Long: `The output has the same fields and values as in etcdutl, including the number of
-live keys and the storage version. All pages are read, and the command fails if
-one is damaged. FILE can also be a copy of member/snap/db, compressed with zstd
-or gzip, or - for standard input. It is never modified.
+live keys and the storage version. The command fails if a page is damaged, or if
+the SHA-256 is wrong or was cut off. FILE can also be a copy of member/snap/db,
+compressed with zstd or gzip, or - for standard input. It is never modified.
 
-If the file is larger than 64 MiB, its SHA-256 is only checked with -w json;
-otherwise a message says that it was not checked. -w json also shows the
-SHA-256, members, alarms, authentication, leases, the compacted revision, and
-whether the keys belong to a Kubernetes cluster.
+-w json also shows the SHA-256, members, alarms, authentication, leases, the
+compacted revision, and whether the keys belong to a Kubernetes cluster.
 
 For the URL or directory of a continuous backup (an archive), the output lists
 the periods that can be restored, and any gaps.`,
@@ -63,16 +60,13 @@ func (o *StatusOptions) Run(ctx context.Context) error {
 
 	var st *snapshot.Status
 	var damage error
-	unhashed := false
 	err := o.readSnapshot(ctx, func(f *snapshot.File, p *progress.Reporter) (err error) {
-		digest := o.Format == output.JSON || f.Size() <= alwaysHashed
-		if st, err = f.ReadStatus(ctx, snapshot.StatusOptions{Digest: digest, Progress: p}); err != nil {
+		if st, err = f.ReadStatus(ctx, snapshot.StatusOptions{Digest: true, Progress: p}); err != nil {
 			return err
 		}
-		if st.Trailer == snapshot.TrailerMismatched {
+		if st.Trailer == snapshot.TrailerMismatched || f.LostTrailer() {
 			damage = f.TrailerError(st.SHA256, st.Trailer)
 		}
-		unhashed = !f.HasTrailer()
 		return nil
 	})
 	if err != nil {
@@ -93,18 +87,11 @@ func (o *StatusOptions) Run(ctx context.Context) error {
 		fmt.Fprint(o.streams.ErrOut, folded("warning: "+st.Loss.Warning()), lossWords(st.Loss))
 	}
 
-	switch {
-	case unhashed:
-		fmt.Fprintln(o.streams.ErrOut, "warning: there is no SHA-256, because this is a copy of member/snap/db or a truncated snapshot: changed bits in values cannot be detected")
-	case st.Trailer == "":
-		fmt.Fprintln(o.streams.ErrOut, "not checked: the SHA-256, because the file is large. To check it, run", hint.SnapshotX("verify"))
+	if st.Trailer == snapshot.TrailerMissing {
+		fmt.Fprintln(o.streams.ErrOut, "warning: there is no SHA-256, because this is a copy of member/snap/db: changed bits in values cannot be detected")
 	}
 	return nil
 }
-
-// alwaysHashed is the size in bytes up to which computing the SHA-256 takes no noticeable time. For a larger file,
-// "status" only checks it for JSON output, and says so.
-const alwaysHashed = 64 << 20
 
 // statusResult returns the status with the field names of etcdutl.
 func statusResult(st *snapshot.Status) output.Result {

@@ -1,8 +1,8 @@
 package snapshotx_test
 
 import (
+	"crypto/sha256"
 	"os"
-	"strings"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
@@ -10,21 +10,28 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
-// TestStatusOfLargeFile checks that status finds a wrong SHA-256, or says that it has not checked it.
-func TestStatusOfLargeFile(t *testing.T) {
+// TestStatusChecksTheHash checks that the exit code for a wrong or lost SHA-256 depends neither on the size of the file
+// nor on the output format.
+func TestStatusChecksTheHash(t *testing.T) {
 	t.Parallel()
 	need.Long(t)
-	for size, code := range map[int64]int{1 << 20: 5, 96 << 20: 0} {
+	for _, size := range []int64{1 << 20, 96 << 20} {
 		file := fixtureFile(t, fixture.Options{Keys: 1000, Bytes: size})
 		data := read(t, file)
 		data[len(data)-1]++
 		kit.Must(t, os.WriteFile(file, data, 0o600))
-		got := run(t, "status", file)
-		if got.code != code || strings.Contains(got.err, "not checked: the SHA-256") != (code == 0) {
-			t.Errorf("%d bytes: %+v", len(data), got)
+		for _, format := range []string{"simple", "table", "json", "fields"} {
+			if got := run(t, "status", file, "-w", format); got.code != 5 {
+				t.Errorf("%d bytes, as %s: %+v", len(data), format, got)
+			}
 		}
-		if got := run(t, "status", file, "-w", "json"); got.code != 5 {
-			t.Errorf("%d bytes, as JSON: %+v", len(data), got)
+	}
+
+	file := kubernetesSnapshot(t)
+	kit.Must(t, os.Truncate(file, int64(len(read(t, file))-sha256.Size)))
+	for _, verb := range []string{"status", "verify"} {
+		if got := run(t, verb, file); got.code != 5 {
+			t.Errorf("%s without the SHA-256: %+v", verb, got)
 		}
 	}
 }

@@ -41,12 +41,6 @@ func TestTornCopies(t *testing.T) {
 					if strings.HasSuffix(line, "check") && copied.Hash { // --skip-hash-check accepts it
 						continue
 					}
-					if args[0] == "status" && copied.Says == torn.None { // status succeeds
-						if got.code != 0 || !strings.Contains(got.err, "no SHA-256") {
-							t.Errorf("%s: %+v", copied.Name, got)
-						}
-						continue
-					}
 					if _, err := os.Lstat(target); err == nil {
 						t.Errorf("%s: %s wrote something", copied.Name, line)
 					}

@@ -33,7 +33,7 @@ FILE can also be a copy of member/snap/db, which has no SHA-256, compressed with
 zstd or gzip, or - for standard input. It is never modified.
 
 For the URL or directory of a continuous backup (an archive), verify reads all
-snapshots and changes.`,
+snapshots and changes. The exit code is 1 if the key cannot read all of them.`,
 		Example: `  etcdctl-snapshot-x verify snapshot.db
 
   # In a backup job: 5 means damaged, 1 means that it could not be checked
@@ -137,7 +137,7 @@ func verifyResult(name string, r *snapshot.Report, ok bool) output.Result {
 // verifiedArchive is the output of verify -w json for an archive.
 type verifiedArchive struct {
 	URL     string         `json:"url"`
-	OK      bool           `json:"ok"`                // everything that the key can read was checked, and is intact
+	OK      bool           `json:"ok"`                // everything was checked, and is intact
 	Damaged bool           `json:"damaged,omitempty"` // at least one snapshot is damaged; if neither this nor ok is true, some could not be checked
 	Bases   []verifiedBase `json:"bases"`
 
@@ -198,15 +198,10 @@ func (o *VerifyOptions) verifyArchive(ctx context.Context, url string) error {
 			b.Error = v.Err.Error()
 		}
 
-		switch b.Result {
-		case baseDamaged:
-			report.OK = false
-			report.Damaged = true
-		case baseUnchecked:
-			report.OK = false
-			if unchecked == nil {
-				unchecked = v.Err
-			}
+		report.OK = report.OK && b.Result == baseOK
+		report.Damaged = report.Damaged || b.Result == baseDamaged
+		if b.Result == baseUnchecked && unchecked == nil {
+			unchecked = v.Err
 		}
 		report.Bases = append(report.Bases, b)
 	})
@@ -235,6 +230,9 @@ func (o *VerifyOptions) verifyArchive(ctx context.Context, url string) error {
 			return err
 		}
 		return output.WithHint(err, "this is not a sign of damage: try again")
+	case !report.OK:
+		return output.WithHint(fmt.Errorf("%s: %w: this key cannot read some snapshots", url, errUnchecked),
+			"this is not a sign of damage: check them with the key that they were encrypted for, in --archive-key")
 	}
 	return nil
 }
@@ -273,10 +271,10 @@ func (r verifiedArchive) result() output.Result {
 	switch {
 	case r.Damaged:
 		verdict = "NOT OK"
-	case !r.OK:
-		verdict = "NOT ALL CHECKED"
 	case unread > 0:
 		verdict = fmt.Sprintf("NOT ALL READ (another key is needed for %d)", unread)
+	case !r.OK:
+		verdict = "NOT ALL CHECKED"
 	}
 
 	t.WriteString(r.stale)

@@ -107,7 +107,7 @@ func groups() []group {
 				{name: oursVerify, run: func(b *bench) sample { return b.exec(b.ours, "verify", b.snapshot) }},
 			},
 			claims: []claim{
-				{"status against etcdutl status", oursStatus, utlStatus, 1, 0.6, seconds},
+				{"status against etcdutl status", oursStatus, utlStatus, 1, 1, seconds},
 			},
 		},
 		{
