@@ -55,6 +55,10 @@ type Config struct {
 	Lock          bool   // refuse all clients but the nodes of the restore, until it is committed: see internal/datalock
 	TargetVersion string // minor version of etcd that will run, such as "3.6"; "": keep the version in the snapshot
 
+	// Accept, if set, is called once with the plan, as soon as the snapshot's members are known, and before any
+	// target appears. Its error ends the restore.
+	Accept func(context.Context, *Plan) error
+
 	Progress Progress
 	FS       durable.FS
 }
@@ -76,11 +80,10 @@ type BumpMode int
 
 // The bump modes.
 const (
-	BumpDefault BumpMode = iota // with Kubernetes data: BumpAuto with MarkCompacted; otherwise: not raised
-	BumpBy                      // by Bump.By revisions; 0: not raised
-	BumpAuto                    // by enough revisions to exceed the evidence
-	BumpShort                   // like BumpAuto, but to at most 14 digits, see [revision.Short]
-	BumpByData                  // with Kubernetes data: BumpAuto; otherwise: BumpShort
+	BumpByData BumpMode = iota // with Kubernetes data: BumpAuto; otherwise: BumpShort; both with MarkCompacted
+	BumpBy                     // by Bump.By revisions; 0: not raised
+	BumpAuto                   // by enough revisions to exceed the evidence
+	BumpShort                  // like BumpAuto, but to at most 14 digits, see [revision.Short]
 )
 
 // Bump raises the revision of the restored cluster above the revision of the snapshot.

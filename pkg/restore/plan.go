@@ -95,7 +95,7 @@ func (c *Config) decide(f *snapshot.File, now time.Time, kubernetes kubernetesCh
 		return decision{}, err
 	}
 
-	d := decision{mark: c.MarkCompacted, compacted: base.Compacted(), notes: evidence.Notes(base, c.Seen)}
+	d := decision{mark: c.MarkCompacted || c.Bump.Mode == BumpByData, compacted: base.Compacted(), notes: evidence.Notes(base, c.Seen)}
 	if d.kubernetes, err = kubernetes(f); err != nil {
 		return decision{}, err
 	}
@@ -124,12 +124,6 @@ func (c *Config) decide(f *snapshot.File, now time.Time, kubernetes kubernetesCh
 	}
 
 	mode := c.Bump.Mode
-	if mode == BumpDefault && d.kubernetes {
-		mode = BumpAuto
-		d.mark = true
-		d.notes = append(d.notes, "the snapshot contains Kubernetes data: the revision is raised, and everything up to it is marked as compacted, "+
-			"so that all informers list again (to switch this off: --bump-revision=0 --mark-compacted=false)")
-	}
 	if mode == BumpByData && d.kubernetes {
 		mode = BumpAuto
 	}

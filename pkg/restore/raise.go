@@ -17,14 +17,11 @@ import (
 // It changes file, which no other program may use yet, and writes a correct SHA-256 to its end. It does not
 // check the previous SHA-256, and file needs none. It also removes the lock of an unfinished restore.
 //
-// Of cfg, it only uses Path, which is the name in messages, Bump, MarkCompacted, Seen and FS. [BumpDefault] does
-// not raise the revision. The modes that choose the bump raise it by at least [revision.Margin], because the
-// cluster may continue to write until the snapshot is restored.
+// Of cfg, it only uses Path, which is the name in messages, Bump, MarkCompacted, Seen and FS. The modes that
+// choose the bump raise the revision by at least [revision.Margin], because the cluster may continue to write until
+// the snapshot is restored.
 func Raise(ctx context.Context, file *os.File, cfg Config) (Snapshot, Revision, error) {
 	c := Config{Path: cfg.Path, Cluster: &membership.Cluster{}, Bump: cfg.Bump, MarkCompacted: cfg.MarkCompacted, Seen: cfg.Seen, FS: cfg.FS}
-	if c.Bump.Mode == BumpDefault {
-		c.Bump = Bump{Mode: BumpBy}
-	}
 	r := &run{Config: c, plan: c.describe()}
 	if err := r.raise(file); err != nil {
 		return Snapshot{}, Revision{}, r.explain(err)

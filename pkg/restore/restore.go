@@ -29,7 +29,8 @@ func Run(ctx context.Context, cfg Config) (*Plan, error) {
 	if err := r.sweepAll(); err != nil { // do this first, because parts take space that is checked later
 		return nil, err
 	}
-	if r.canPreview() { // return early if the snapshot or the settings are wrong
+	previewed := r.canPreview()
+	if previewed { // return early if the snapshot or the settings are wrong
 		if err := r.preview(ctx, (*snapshot.File).BeginsAsKubernetes, nil); err != nil {
 			return nil, r.explain(err)
 		}
@@ -41,6 +42,11 @@ func Run(ctx context.Context, cfg Config) (*Plan, error) {
 	}
 	if err := r.build(ctx); err != nil {
 		return nil, r.explain(err)
+	}
+	if !previewed {
+		if err := r.accept(ctx); err != nil {
+			return nil, err
+		}
 	}
 
 	if err := ctx.Err(); err != nil { // after this, an interrupted restore would leave files
@@ -139,7 +145,18 @@ func (r *run) preview(ctx context.Context, kubernetes kubernetesCheck, check fun
 	for i := range r.plan.Members {
 		r.plan.Members[i].Size = f.Size()
 	}
-	return r.measure(f.Size())
+	if err := r.measure(f.Size()); err != nil {
+		return err
+	}
+	return r.accept(ctx)
+}
+
+// accept lets the caller refuse the plan.
+func (r *run) accept(ctx context.Context) error {
+	if r.Accept == nil {
+		return nil
+	}
+	return r.Accept(ctx, r.plan)
 }
 
 // planFrom sets the fields of the plan that depend on the snapshot f.
@@ -170,9 +187,13 @@ func (r *run) planFrom(f *snapshot.File, kubernetes kubernetesCheck) error {
 	return nil
 }
 
-// explain adds hints to errors of the file system.
+// explain adds hints to errors of the targets' file systems.
 func (r *run) explain(err error) error {
 	switch {
+	case isNoSpace(err) && hint.Of(err) != "": // the directory for temporary files is full
+		return fmt.Errorf("%w: %w", ErrSpace, err)
+	case hint.Of(err) != "": // it may concern another file, such as the snapshot
+		return err
 	case errors.Is(err, os.ErrPermission):
 		return hint.New(err, "run it with write permission for that directory, or as root")
 	case errors.Is(err, syscall.EROFS):
@@ -181,8 +202,6 @@ func (r *run) explain(err error) error {
 		return hint.New(err, "choose a shorter name, because the restore appends 22 bytes to it until it is finished")
 	case errors.Is(err, syscall.ENOMEM):
 		return hint.New(err, "the database is mapped into memory, so raise the limit: ulimit -v unlimited")
-	case isNoSpace(err) && hint.Of(err) != "": // the directory for temporary files is full, and the error already has a hint
-		return fmt.Errorf("%w: %w", ErrSpace, err)
 	case isNoSpace(err):
 		return hint.New(fmt.Errorf("%w: %w", ErrSpace, err), "nothing was changed; free some space, or choose another file system")
 	}

@@ -79,10 +79,8 @@ func (b *BumpValue) Set(s string) error {
 	return nil
 }
 
-// chooses reports whether the program chooses the bump in this mode, whatever the data is.
-func chooses(mode restore.BumpMode) bool {
-	return mode != restore.BumpBy && mode != restore.BumpDefault
-}
+// chooses reports whether the program chooses the bump in this mode.
+func chooses(mode restore.BumpMode) bool { return mode != restore.BumpBy }
 
 // bumpFlag returns the flag that a suggested command needs for this kind of data.
 func bumpFlag(kubernetes bool) string {
@@ -122,8 +120,8 @@ func digitsWarning(mode restore.BumpMode, kubernetes bool, p revision.Proof) str
 	return ""
 }
 
-// digitsNeedDecision reports whether the user must see the text of digitsWarning. A user who has chosen auto or short has
-// already decided, unless the data or the known revisions contradict that choice.
+// digitsNeedDecision reports whether the user must see the text of digitsWarning. That is only necessary if the data
+// or the known revisions contradict the mode.
 func digitsNeedDecision(mode restore.BumpMode, s restore.Snapshot, p revision.Proof) bool {
 	switch mode {
 	case restore.BumpAuto:
@@ -131,7 +129,7 @@ func digitsNeedDecision(mode restore.BumpMode, s restore.Snapshot, p revision.Pr
 	case restore.BumpShort: // by default, an earlier restore has given Kubernetes data 16 digits
 		return s.Kubernetes || p.First >= revision.ShortEnd || p.AheadOfShort(time.Now())
 	default:
-		return true
+		return p.First >= revision.ShortEnd || p.AheadOfShort(time.Now())
 	}
 }
 

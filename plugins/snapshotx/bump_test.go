@@ -27,8 +27,7 @@ func gatewayArchive(t *testing.T, key string) string {
 }
 
 // TestDigitsOfRevision runs every command that chooses a revision without the disks of the old members. Data that is
-// not that of Kubernetes only gets more than 14 digits on request. After an explicit choice, only a risk in the data causes a
-// warning.
+// not that of Kubernetes only gets more than 14 digits on request. Only a risk in the data causes a warning.
 func TestDigitsOfRevision(t *testing.T) {
 	t.Parallel()
 	const tooLong, tooLow, ahead = "only work with 14", "ever had a revision of 16 digits", "ahead of the clock"
@@ -42,15 +41,16 @@ func TestDigitsOfRevision(t *testing.T) {
 		long    bool
 		warning string
 	}{
-		"restore GATEWAY --data-dir NEW":                                                    {false, tooLow},
-		"restore GATEWAY --data-dir NEW --compact":                                          {false, tooLow},
+		"restore GATEWAY --data-dir NEW":                                                    {false, ""},
+		"restore GATEWAY --data-dir NEW --compact":                                          {false, ""},
 		"restore GATEWAY --data-dir NEW --dry-run":                                          {false, tooLow},
-		"restore GATEWAY --data-dir NEW" + three:                                            {false, tooLow},
+		"restore GATEWAY --data-dir NEW" + three:                                            {false, ""},
 		"restore GATEWAY --data-dir NEW --bump-revision=auto":                               {true, ""},
 		"restore APISIX --data-dir NEW --bump-revision=auto":                                {true, tooLong},
 		"restore APISIX --data-dir NEW --bump-revision=auto --dry-run":                      {true, tooLong},
 		"restore APISIX --data-dir NEW --bump-revision=short":                               {false, ""},
 		"restore GATEWAY --data-dir NEW --seen-revision 1700000000000000":                   {true, ""},
+		"restore PLAIN --data-dir NEW":                                                      {false, ""},
 		"restore SHOP --data-dir NEW":                                                       {true, ""},
 		"restore PLAIN --data-dir NEW --bump-revision=short":                                {false, ""},
 		"restore PLAIN --data-dir NEW --bump-revision=short --seen-revision 99000000000000": {false, ahead},

@@ -18,5 +18,6 @@ func exitTable() exitcode.Table {
 		{Is: errFindings, Code: exitcode.Integrity},
 		{Is: errArchiveFindings, Code: exitcode.Integrity},
 		{Is: errSplit, Code: exitcode.Refused},
+		{Is: errSecondCluster, Code: exitcode.Refused},
 	}, exitcode.Common(), archiveinput.Codes())
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
@@ -39,28 +38,34 @@ that restores each member on its own host has to add these, on every host:
   --bump-revision=1000000000 --mark-compacted  for Kubernetes data
 
 Without them, the command changes nothing and lists the commands for all hosts.
-Add them before the playbook deletes the old data. For the other differences,
-see "help compatibility".
+Add them before the playbook deletes the old data. Other data gets that bump by
+default, and the token gets a suffix, so that only members with the same
+revision can connect. For the other differences, see "help compatibility".
 
 A data directory is created only when it is complete and synced to disk. Missing
 parent directories are created, too. Existing files are never overwritten. By
 default, the new cluster gets a random token, so that members of the old cluster
 cannot communicate with it.
 
-Clients must never see a revision lower than one they have already seen.
---bump-revision=auto or short raises the revision above all revisions that
---seen-data-dir, --seen-endpoint and --seen-revision show for the old cluster.
-If these do not cover every member, the revision comes from the clock:
+Without --initial-cluster, the new cluster has one member. If this machine has
+the address of one of the snapshot's members, the command then connects to the
+peer URLs of these members, and refuses if another one is still running.
+
+Clients must never see a revision lower than one they have already seen. So the
+revision is raised above all revisions that --seen-data-dir, --seen-endpoint and
+--seen-revision show for the old cluster, and the history is compacted. If these
+do not cover every member, the revision comes from a clock in --bump-revision:
 
   auto   16 digits. The default for Kubernetes data.
-  short  14 digits, the limit of Lua clients such as APISIX. Use it for other
-         data; from an archive, it is the default for such data. If the cluster
-         ever had a 16-digit revision, add --seen-revision, or use auto.
+  short  14 digits, the limit of Lua clients such as APISIX. The default for
+         other data. If the cluster ever had a 16-digit revision, add
+         --seen-revision, or use auto.
+
+--bump-revision=0 keeps the revision and the history.
 
 FILE can also be a copy of member/snap/db (with --skip-hash-check), compressed
 with zstd or gzip, or - for standard input. The URL of an archive selects its
-newest state, and URL@MOMENT a point in time, such as @14:32, @-10m or @rev:N.
-The command only uses the network for such a URL, and for --seen-endpoint.`,
+newest state, and URL@MOMENT a point in time, such as @14:32, @-10m or @rev:N.`,
 		Example: `  # A single-member cluster
   etcdctl-snapshot-x restore snapshot.db --data-dir /var/lib/etcd-new \
     --name m1 --initial-cluster m1=https://10.0.0.1:2380
@@ -69,11 +74,11 @@ The command only uses the network for such a URL, and for --seen-endpoint.`,
   CLUSTER=m1=https://10.0.0.1:2380,m2=https://10.0.0.2:2380
   CLUSTER=$CLUSTER,m3=https://10.0.0.3:2380
   etcdctl-snapshot-x restore snapshot.db --all-members --output-dir new \
-    --initial-cluster $CLUSTER --bump-revision=short \
-    --seen-data-dir /var/lib/etcd
+    --initial-cluster $CLUSTER --seen-data-dir /var/lib/etcd
 
   # Only show what it would do
-  etcdctl-snapshot-x restore snapshot.db --data-dir /var/lib/etcd-new --dry-run`,
+  etcdctl-snapshot-x restore snapshot.db --all-members --output-dir new \
+    --initial-cluster $CLUSTER --dry-run`,
 		GroupID:     groupBackup,
 		Annotations: map[string]string{annotationDials: "", archiveinput.Late: ""},
 		Args:        command.OneFile,
@@ -122,6 +127,9 @@ func (o *RestoreOptions) Run(ctx context.Context) error {
 		return err
 	}
 
+	if cfg, err = o.sameOnAllHosts(ctx, cfg); err != nil {
+		return err
+	}
 	if o.DryRun {
 		return o.dryRun(ctx, cfg)
 	}
@@ -140,9 +148,8 @@ func (o *RestoreOptions) Run(ctx context.Context) error {
 	}
 
 	reporter.Finish()
-	o.warnOfDigits(plan)
-	o.warnOfOmitted(cfg, plan)
-	plan.Notes = slices.Concat(plan.Notes, o.owners(plan), o.omittedMembers(cfg, plan), o.onlyOnce(cfg, plan))
+	o.annotate(cfg, plan)
+	plan.Notes = append(plan.Notes, o.owners(plan)...)
 	others := o.otherHosts(cfg, plan)
 	o.printOthers(others)
 	return printDone(o.Options, o.streams, "restored "+o.File, planResult(plan, false, others))
@@ -155,13 +162,10 @@ func (o *RestoreOptions) dryRun(ctx context.Context, cfg restore.Config) error {
 		return err
 	}
 
-	o.warnOfDigits(plan)
-	o.warnOfOmitted(cfg, plan)
-	plan.Notes = slices.Concat(plan.Notes, o.omittedMembers(cfg, plan), o.onlyOnce(cfg, plan))
-
+	o.annotate(cfg, plan)
 	result := planResult(plan, true, nil)
-	if o.oneOfSeveral(cfg) && o.chosenHere(cfg, plan) {
-		commands, err := o.attempt(ctx, cfg, *plan)
+	if o.differsByHost(cfg) {
+		commands, err := o.attempt(cfg, *plan)
 		if err != nil {
 			return err
 		}
@@ -170,10 +174,21 @@ func (o *RestoreOptions) dryRun(ctx context.Context, cfg restore.Config) error {
 	return result.Print(o.streams.Out, o.Format)
 }
 
+// annotate prints the warnings about a plan, and adds the notes of this command to it.
+func (o *RestoreOptions) annotate(cfg restore.Config, plan *restore.Plan) {
+	if o.bump().Mode == restore.BumpByData {
+		plan.Notes = append(plan.Notes, "the revision is raised, and everything up to it is marked as compacted, "+
+			"so that all clients list again (to switch this off: --bump-revision=0 --mark-compacted=false)")
+	}
+	o.warnOfDigits(cfg, plan)
+	o.warnOfOmitted(cfg, plan)
+	plan.Notes = append(plan.Notes, o.omittedMembers(cfg, plan)...)
+}
+
 // warnOfDigits prints a warning if the new revision may be too long for clients, or too low after an earlier restore.
 // If the user has nothing to decide, it adds the text to the notes of a dry run and of JSON instead.
-func (o *RestoreOptions) warnOfDigits(plan *restore.Plan) {
-	mode := o.bump().Mode
+func (o *RestoreOptions) warnOfDigits(cfg restore.Config, plan *restore.Plan) {
+	mode := cfg.Bump.Mode
 	text := digitsWarning(mode, plan.Snapshot.Kubernetes, plan.Revision.Proof)
 	if digitsNeedDecision(mode, plan.Snapshot, plan.Revision.Proof) {
 		printWarning(o.streams, text)
@@ -263,6 +278,9 @@ func (o *RestoreOptions) config(ctx context.Context) (restore.Config, error) {
 		cfg.Path = "standard input"
 		cfg.Stream = o.streams.In
 	}
+	if o.InitialCluster == "" {
+		cfg.Accept = o.refuseSecondCluster
+	}
 
 	if o.AllMembers {
 		cfg.Parent = o.OutputDir
@@ -285,7 +303,7 @@ func byName(members []membership.Member) []membership.Member {
 	return slices.SortedFunc(slices.Values(members), func(a, b membership.Member) int { return strings.Compare(a.Name, b.Name) })
 }
 
-// cluster returns the new membership, with the given token or a random one.
+// cluster returns the new membership.
 func (o *RestoreOptions) cluster() (*membership.Cluster, error) {
 	token := o.Token
 	if token == "" {
@@ -294,6 +312,11 @@ func (o *RestoreOptions) cluster() (*membership.Cluster, error) {
 			return nil, err
 		}
 	}
+	return o.clusterWith(token)
+}
+
+// clusterWith returns the new membership with a token.
+func (o *RestoreOptions) clusterWith(token string) (*membership.Cluster, error) {
 	c, err := membership.New(o.initialCluster(), token, o.Learners)
 	return c, output.WithHint(err, "write --initial-cluster NAME=https://10.0.0.1:2380,… and --learner NAME")
 }
@@ -410,14 +433,12 @@ func (o *RestoreOptions) initialCluster() string {
 	return o.Name + "=" + defaultPeerURL
 }
 
+// bump returns the bump that the flags ask for.
 func (o *RestoreOptions) bump() restore.Bump {
-	switch {
-	case chooses(o.BumpRevision.bump().Mode) || o.given("bump-revision") || o.given("mark-compacted"):
+	if o.BumpRevision != (BumpValue{}) || o.given("bump-revision") || o.given("mark-compacted") {
 		return o.BumpRevision.bump()
-	case o.Archives.Past(o.File) != nil: // clients have already seen later revisions
-		return restore.Bump{Mode: restore.BumpByData}
 	}
-	return restore.Bump{Mode: restore.BumpDefault}
+	return restore.Bump{Mode: restore.BumpByData}
 }
 
 // evidence returns the highest revisions that the --seen flags show. A source that cannot be read is an
@@ -477,79 +498,4 @@ func evidenceOf(sources []evidence.Source) []revision.Evidence {
 		seen = append(seen, s.Evidence())
 	}
 	return seen
-}
-
-// refuseSplit returns errSplit if one member of a larger cluster would get a random token or a computed
-// revision: the other members would get different ones. The hint has the commands for all members.
-func (o *RestoreOptions) refuseSplit(ctx context.Context, cfg restore.Config) error {
-	if !o.oneOfSeveral(cfg) {
-		return nil
-	}
-	decided := o.Token != "" && cfg.Bump.Mode == restore.BumpBy
-	if decided {
-		return nil
-	}
-
-	if cfg.Stream != nil {
-		cfg.Stream = snapshot.Interruptible(ctx, cfg.Stream)
-	}
-	plan, err := restore.Prepare(ctx, cfg)
-	if err != nil {
-		return err
-	}
-
-	split := fmt.Errorf("%w: %s is one of %d", errSplit, o.Name, len(cfg.Cluster.Members))
-	if cfg.Stream != nil { // Prepare has consumed it
-		return output.WithHint(split, "%ssave the snapshot to a file, and run this command again on the file to get the commands for all members",
-			o.playbookAdvice(cfg, plan))
-	}
-	if !o.chosenHere(cfg, plan) {
-		return nil
-	}
-
-	o.warnOfDigits(plan)
-	if err := o.addSum(ctx, plan); err != nil {
-		return err
-	}
-	commands, err := o.attempt(ctx, cfg, *plan)
-	if err != nil {
-		return err
-	}
-	return output.WithHint(split, "%suse --all-members once and copy the directories, or %s\n%s", o.playbookAdvice(cfg, plan), useOneList, lines(commands))
-}
-
-func (o *RestoreOptions) oneOfSeveral(cfg restore.Config) bool {
-	return !o.AllMembers && len(cfg.Cluster.Members) > 1
-}
-
-// chosenHere reports whether the same command line can result in another token or revision on another host.
-func (o *RestoreOptions) chosenHere(cfg restore.Config, plan *restore.Plan) bool {
-	if o.Token == "" {
-		return true
-	}
-	return cfg.Bump.Mode != restore.BumpBy && plan.Revision.Bump > 0
-}
-
-// attempt returns the commands for all members, with a token that no other attempt has. With only the user's token,
-// members from different attempts would form one cluster, although their revisions differ.
-func (o *RestoreOptions) attempt(ctx context.Context, cfg restore.Config, plan restore.Plan) ([]string, error) {
-	if o.Token != "" {
-		random, err := membership.NewToken()
-		if err != nil {
-			return nil, err
-		}
-		plan.Token += "-" + random
-	}
-	if err := o.addSum(ctx, &plan); err != nil {
-		return nil, err
-	}
-	return o.commands(cfg.Cluster.Members, &plan), nil
-}
-
-// addSum computes the SHA-256 of the snapshot, if plan lacks it.
-func (o *RestoreOptions) addSum(ctx context.Context, plan *restore.Plan) (err error) {
-	if plan.Snapshot.SHA256 == "" {
-		plan.Snapshot.SHA256, err = sumOf(ctx, o.File)
-	}
-	return err
 }

@@ -157,8 +157,7 @@ func TestFlagsForPlaybooksOnStdin(t *testing.T) {
 	}{
 		{kubernetes, "", "--initial-cluster-token=restored-[0-9a-f]{16} --bump-revision=1000000000 --mark-compacted"},
 		{kubernetes, "--initial-cluster-token=mine", "--bump-revision=1000000000 --mark-compacted"},
-		{plain, "", "--initial-cluster-token=restored-[0-9a-f]{16} --bump-revision=0"},
-		{plain, "--initial-cluster-token=mine", "--bump-revision=0"},
+		{plain, "", "--initial-cluster-token=restored-[0-9a-f]{16}"},
 	} {
 		args := []string{"restore", "-", "--name", "m1", "--initial-cluster", initialCluster3, "--data-dir", filepath.Join(t.TempDir(), "m")}
 		args = append(args, strings.Fields(tc.given)...)
@@ -194,12 +193,13 @@ func TestAttemptsDoNotMix(t *testing.T) {
 	kubernetes, plain := kubernetesSnapshot(t), plainSnapshot(t, true)
 	const token = "--initial-cluster-token=mine"
 	for name, args := range map[string][]string{
-		"no token": {plain},
-		"only N":   {plain, "--bump-revision=1000", "--mark-compacted"},
-		"default":  {kubernetes, token},
-		"evidence": {kubernetes, token, "--seen-revision=5000"},
-		"auto":     {plain, token, "--bump-revision=auto"},
-		"short":    {plain, token, "--bump-revision=short"},
+		"no token":  {plain},
+		"far ahead": {plain, token, "--seen-revision=5000000000"},
+		"only N":    {plain, "--bump-revision=1000", "--mark-compacted"},
+		"default":   {kubernetes, token},
+		"evidence":  {kubernetes, token, "--seen-revision=5000"},
+		"auto":      {plain, token, "--bump-revision=auto"},
+		"short":     {plain, token, "--bump-revision=short"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -220,9 +220,17 @@ func TestAttemptsDoNotMix(t *testing.T) {
 		})
 	}
 	pasteAndCompare(t, run(t, "restore", kubernetes, token, "--dry-run", "--name", "m1", "--initial-cluster", initialCluster3).out)
-	all := restored(t, kubernetes, token, "--all-members", "--output-dir", t.TempDir(), "--initial-cluster", initialCluster3)
-	if all.InitialClusterToken != "mine" || !strings.Contains(strings.Join(all.Notes, "\n"), "restore only once") {
-		t.Errorf("all members: %+v", all)
+
+	for _, file := range []string{kubernetes, plain} {
+		all := func(flags ...string) string {
+			return restored(t, append(flags, file, token, "--all-members", "--output-dir", t.TempDir(), "--initial-cluster", initialCluster3)...).ClusterID
+		}
+		if first, second := all(), all(); first == second {
+			t.Errorf("two restores of all members, with revisions from the clock, are both cluster %s", first)
+		}
+		if first, second := all("--bump-revision=0"), all("--bump-revision=0"); first != second {
+			t.Errorf("a fixed bump gives the clusters %s and %s", first, second)
+		}
 	}
 }
 
@@ -273,9 +281,9 @@ func TestOneMemberWithEverythingDecided(t *testing.T) {
 	t.Parallel()
 	kubernetes, plain := kubernetesSnapshot(t), plainSnapshot(t, true)
 	for name, args := range map[string][]string{
-		"bump":            {kubernetes, "--bump-revision", "1000", "--mark-compacted"},
-		"no bump":         {kubernetes, "--bump-revision", "0"},
-		"plain, unspoken": {plain},
+		"bump":       {kubernetes, "--bump-revision", "1000", "--mark-compacted"},
+		"no bump":    {kubernetes, "--bump-revision", "0"},
+		"other data": {plain, "--bump-revision", "1000000000", "--mark-compacted"},
 	} {
 		args = append(args, "--name", "m2", "--initial-cluster", initialCluster3, "--initial-cluster-token", "ours", "--data-dir", filepath.Join(t.TempDir(), "m"))
 		if plan := restored(t, args...); len(plan.Members) != 1 || plan.InitialClusterToken != "ours" {
@@ -401,9 +409,10 @@ func TestAllMembersWithoutInitialCluster(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	three, one := filepath.Join(dir, "three"), filepath.Join(dir, "one")
-	restored(t, kubernetesSnapshot(t), "--all-members", "--output-dir", three, "--initial-cluster", initialCluster3)
+	const members = "m1=http://127.0.0.1:1,m2=http://127.0.0.2:1,m3=http://127.0.0.3:1"
+	restored(t, kubernetesSnapshot(t), "--all-members", "--output-dir", three, "--initial-cluster", members)
 	again := []string{"restore", filepath.Join(three, "m1.etcd/member/snap/db"), "--skip-hash-check", "--all-members", "--output-dir", filepath.Join(dir, "new")}
-	const how = "--initial-cluster " + initialCluster3
+	const how = "--initial-cluster " + members
 	for _, more := range []string{"--dry-run", "--mark-compacted=false"} {
 		if r := run(t, append(again, more)...); r.code != 0 || !strings.Contains(r.out+r.err, how) {
 			t.Errorf("%s: %+v", more, r)

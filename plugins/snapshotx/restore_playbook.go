@@ -17,7 +17,7 @@ const tokenDigits = 16
 //
 // It returns "" if the user has asked for a computed revision, because a fixed bump may be lower.
 func (o *RestoreOptions) playbookAdvice(cfg restore.Config, plan *restore.Plan) string {
-	if chooses(cfg.Bump.Mode) || len(cfg.Seen) > 0 {
+	if chooses(o.BumpRevision.bump().Mode) || len(cfg.Seen) > 0 {
 		return ""
 	}
 
@@ -26,12 +26,9 @@ func (o *RestoreOptions) playbookAdvice(cfg restore.Config, plan *restore.Plan) 
 		flags = append(flags, fmt.Sprintf("--initial-cluster-token=restored-%.*s", tokenDigits, plan.Snapshot.SHA256))
 		conditions = append(conditions, "Use another token if a cluster has already run with this one.")
 	}
-	if cfg.Bump.Mode == restore.BumpDefault && plan.Revision.Bump > 0 {
+	if cfg.Bump.Mode == restore.BumpByData && plan.Snapshot.Kubernetes {
 		flags = append(flags, fmt.Sprintf("--bump-revision=%d --mark-compacted", revision.Margin))
 		conditions = append(conditions, "Use a larger bump if the old revision has risen that much since the snapshot, as it does in a restore.")
-	}
-	if cfg.Bump.Mode == restore.BumpDefault && plan.Revision.Bump == 0 && cfg.Stream != nil { // a stream needs a fixed bump for any data
-		flags = append(flags, "--bump-revision=0")
 	}
 
 	first := "in a playbook, add the same flags on every host: " + strings.Join(flags, " ")

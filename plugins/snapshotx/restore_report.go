@@ -2,18 +2,16 @@ package snapshotx
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -189,7 +187,8 @@ func omitsMembers(cfg restore.Config, plan *restore.Plan) bool {
 	return len(cfg.Cluster.Members) < len(plan.OldMembers)
 }
 
-// warnOfOmitted prints a warning if old members are left out, because they may continue as a cluster of their own.
+// warnOfOmitted prints a warning if old members are left out, because they may continue as a cluster of their own, also
+// if refuseSecondCluster has found none running.
 func (o *RestoreOptions) warnOfOmitted(cfg restore.Config, plan *restore.Plan) {
 	if !omitsMembers(cfg, plan) {
 		return
@@ -207,34 +206,31 @@ func (o *RestoreOptions) omittedMembers(cfg restore.Config, plan *restore.Plan) 
 		return nil
 	}
 
-	var pairs, learners []string
-	for _, m := range plan.OldMembers {
-		name := cmp.Or(output.Clean(m.Name), strconv.FormatUint(m.ID, 16)) // a member that never started has no name
-		for _, u := range m.PeerURLs {
-			pairs = append(pairs, name+"="+output.Clean(u))
-		}
-		if m.IsLearner {
-			learners = append(learners, " --learner "+output.Quote(name))
-		}
-	}
-	slices.Sort(pairs)
-
 	how := "give each member's --name, and use"
 	if o.AllMembers {
 		how = "use"
 	}
-	return []string{fmt.Sprintf("the snapshot has %d members, but the new cluster has %d. To restore all of them, with the same addresses, %s:\n--initial-cluster %s%s",
-		len(plan.OldMembers), len(cfg.Cluster.Members), how, output.Quote(strings.Join(pairs, ",")), strings.Join(learners, ""))}
+	return []string{fmt.Sprintf("the snapshot has %d members, but the new cluster has %d. To restore all of them, with the same addresses, %s:\n%s",
+		len(plan.OldMembers), len(cfg.Cluster.Members), how, strings.TrimSpace(membershipFlags(plan.OldMembers).Words()))}
 }
 
-// onlyOnce returns a note if another restore with --all-members would create the same cluster at another revision.
-func (o *RestoreOptions) onlyOnce(cfg restore.Config, plan *restore.Plan) []string {
-	if len(cfg.Targets) == 1 || o.Token == "" || !o.chosenHere(cfg, plan) {
-		return nil
+// membershipFlags returns the flags for a new cluster with the names and addresses of old members.
+func membershipFlags(members []schema.Member) hint.Command {
+	var pairs, learners []string
+	for _, m := range members {
+		for _, u := range m.PeerURLs {
+			pairs = append(pairs, nameOf(m)+"="+output.Clean(u))
+		}
+		if m.IsLearner {
+			learners = append(learners, nameOf(m))
+		}
 	}
-	return []string{"restore only once, and copy the directories to their hosts. Members from another restore " +
-		"with this token would join the cluster at another revision, and serve different data"}
+	slices.Sort(pairs)
+	return hint.Command{}.List("initial-cluster", pairs).Flag("learner", learners...)
 }
+
+// nameOf returns the name of an old member, or its ID if it has never started.
+func nameOf(m schema.Member) string { return cmp.Or(output.Clean(m.Name), schema.MemberKey(m.ID)) }
 
 // otherHosts returns the commands for the other members after one of several was restored without
 // --expect-sha256. Without that flag, nothing ensures that all members get the same snapshot. Members that
@@ -266,16 +262,6 @@ func (o *RestoreOptions) commands(members []membership.Member, plan *restore.Pla
 }
 
 func lines(commands []string) string { return "  " + strings.Join(commands, "\n  ") }
-
-func sumOf(ctx context.Context, file string) (string, error) {
-	f, err := snapshot.OpenContext(ctx, file)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	sum, _, err := f.Digest(ctx)
-	return sum, err
-}
 
 // pathFor returns the user's path for another member. A directory NAME.etcd, as in etcd's guide, gets the name of that
 // member, because its etcd would otherwise start empty.

@@ -26,6 +26,7 @@ func TestBumpRevision(t *testing.T) {
 	t.Parallel()
 	kubernetes, plain := kubernetesSnapshot(t), plainSnapshot(t, true)
 	const high = 3_000_000_000_000_000 // above the floor until 2065
+	const short = -1                   // from the clock of short
 	for name, tc := range map[string]struct {
 		file  string
 		args  string
@@ -69,10 +70,12 @@ func TestBumpRevision(t *testing.T) {
 		"seen, negative":            {kubernetes, "--seen-revision -5", 0, 2, "--seen-revision"},
 		"seen, no directory":        {kubernetes, "--seen-data-dir /does/not/exist", 0, 1, "/does/not/exist"},
 		"seen, no answer":           {kubernetes, "--seen-endpoint 127.0.0.1:1 --dial-timeout 200ms", 0, 1, "127.0.0.1:1"},
-		"other keyspaces":           {plain, "", 2, 0, ""},
-		"other keyspaces, compact":  {plain, "--compact", 2, 0, ""},
+		"other keyspaces":           {plain, "", short, 0, ""},
+		"other keyspaces, compact":  {plain, "--compact", short, 0, ""},
 		"other keyspaces, auto":     {plain, "--bump-revision auto", 0, 0, ""},
-		"other keyspaces, evidence": {plain, "--seen-revision 3", 0, 6, "--bump-revision=short"},
+		"other keyspaces, evidence": {plain, "--seen-revision 3", short, 0, ""},
+		"other keyspaces, off":      {plain, "--bump-revision 0 --mark-compacted=false", 2, 0, ""},
+		"other keyspaces, too low":  {plain, "--seen-revision 3 --bump-revision 0", 0, 6, "--bump-revision=short"},
 		"short without mark":        {plain, "--bump-revision short --mark-compacted=false", 0, 2, "--mark-compacted"},
 		"short, once 16 digits":     {plain, fmt.Sprint("--bump-revision short --seen-revision ", int64(high)), high + margin, 0, ""},
 	} {
@@ -87,7 +90,11 @@ func TestBumpRevision(t *testing.T) {
 			}
 			before := time.Now().UnixMicro()
 			plan := restored(t, args...)
-			if rev := plan.Revision; tc.want == 0 {
+			if rev := plan.Revision; tc.want == short {
+				if !rev.Floor || !luaCanName(rev.Restored) {
+					t.Errorf("want at most 14 digits from the clock: %+v", rev)
+				}
+			} else if tc.want == 0 {
 				first, last := before, time.Now().UnixMicro()
 				if !rev.Floor || rev.Restored < first || rev.Restored > last || rev.Restored >= 1<<53 || !slices.Equal(rev.Missing, []string{"m0"}) {
 					t.Errorf("want the floor, for want of evidence of m0: %+v", rev)
@@ -141,7 +148,7 @@ func TestEvidenceOfRealMembers(t *testing.T) {
 	}
 	c.CatchUp(t)
 	restore := func(args ...string) []string {
-		return append([]string{file, "--data-dir", filepath.Join(t.TempDir(), "m")}, args...)
+		return append([]string{file, "--data-dir", filepath.Join(t.TempDir(), "m"), "--initial-cluster", "default=http://localhost:2380"}, args...)
 	}
 
 	live := restored(t, restore("--seen-endpoint", c.Endpoints()[0], "--seen-endpoint", c.Endpoints()[1], "--seen-endpoint", c.Endpoints()[2])...)
@@ -234,7 +241,7 @@ func TestSharedEtcd(t *testing.T) {
 		file := fixtureFile(t, fixture.Options{Root: "/app", Keys: 1500, Bytes: 1 << 20, Also: append(others[:1500:1500], one)})
 		for _, flag := range []string{"--dry-run", "--dry-run=false", "--compact"} {
 			plan := restored(t, file, "--data-dir", filepath.Join(t.TempDir(), "m"), flag)
-			if want := object != ""; plan.Snapshot.Kubernetes != want || (plan.Revision.Bump > 0) != want {
+			if want := object != ""; plan.Snapshot.Kubernetes != want || luaCanName(plan.Revision.Restored) == want {
 				t.Errorf("%s, %s: %+v", name, flag, plan)
 			}
 		}

@@ -179,7 +179,9 @@ func TestRestoreWithoutPermission(t *testing.T) {
 	refused(t, asNobody("restore", file, "--data-dir", closed+"/m"), 1, "permission denied")
 	refused(t, asNobody("restore", file, "--data-dir", closed+"/empty"), 1, "permission denied")
 	refused(t, asNobody("restore", file, "--all-members", "--output-dir", closed, "--initial-cluster", initialCluster3), 1, "permission denied")
-	refused(t, asNobody("restore", secret, "--data-dir", open+"/m"), 1, "permission denied")
+	for _, flag := range []string{"--dry-run", "--dry-run=false", "--compact"} {
+		refused(t, asNobody("restore", secret, "--data-dir", open+"/m", flag), 1, "permission denied\nhint: run it as the owner of the file")
+	}
 	sameAs(t, before, base, "after refusals")
 	succeeded(t, asNobody("restore", file, "--data-dir", open+"/m"))
 }

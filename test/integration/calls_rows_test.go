@@ -8,6 +8,7 @@ import "github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 //	OPEN, SECURE, LOGIN   endpoints: without TLS, with client certificates, and with the user root
 //	CA, CERT, KEY         the files for SECURE
 //	KUBERNETES, OTHER     snapshots with and without Kubernetes data
+//	OF_THREE              a snapshot of three members that run on this machine
 //	RUNNING               the data directory of OPEN
 //	CLUSTER               --initial-cluster for the new members m1, m2, …
 //	ADDED                 empty, unless a remedy sets it
@@ -217,24 +218,24 @@ func restoreCalls() []call {
 		{
 			name: "the parent was moved away", source: "Edward-Gavin/k8s-customize-deployment, cka/etcd.sh, variation",
 			script:   `etcdutl snapshot restore $OTHER --data-dir=$PWD/lib/etcd/default.etcd >&2`,
-			restored: []string{"lib/etcd/default.etcd"},
+			restored: []string{"lib/etcd/default.etcd"}, raised: true,
 		},
 		{
 			name: "an empty volume", source: "bitnami/containers, libetcd.sh",
 			script:   `umask 077; mkdir data; etcdutl snapshot restore $OTHER --data-dir data >&2`,
-			restored: []string{"data"},
+			restored: []string{"data"}, raised: true,
 		},
 		{
 			name: "three volumes", source: "bitnami/containers, libetcd.sh",
 			script: `for m in m1 m2 m3; do mkdir -p $m/data; etcdutl snapshot restore $OTHER --data-dir $m/data --name $m --initial-cluster $CLUSTER \
 				--initial-cluster-token etcd-cluster-k8s --initial-advertise-peer-urls $(peer $m) >&2; done`,
-			restored: threeDirs(),
+			restored: threeDirs(), raised: true,
 		},
 		{
 			name: "three members on one host", source: "cncamp/101, etcd-ha-demo/restore.sh", version: etcdtest.V35,
 			script: `for m in m1 m2 m3; do etcdctl snapshot restore $OTHER --name $m --data-dir=tmp/etcd/$m --initial-cluster $CLUSTER \
 				--initial-cluster-token etcd-cluster-1 --initial-advertise-peer-urls $(peer $m) >&2; done`,
-			restored: []string{"tmp/etcd/m1", "tmp/etcd/m2", "tmp/etcd/m3"},
+			restored: []string{"tmp/etcd/m1", "tmp/etcd/m2", "tmp/etcd/m3"}, raised: true,
 		},
 		{
 			name: "with a bump", source: "etcd's guide \"Disaster recovery\"",
@@ -244,12 +245,12 @@ func restoreCalls() []call {
 		{
 			name: "a copied database", source: "etcd's guide \"Disaster recovery\"",
 			script:   `head -c -32 $OTHER >db; etcdutl snapshot restore db --skip-hash-check >&2`,
-			restored: []string{"default.etcd"},
+			restored: []string{"default.etcd"}, raised: true,
 		},
 		{
 			name: "a WAL directory", source: "etcd-io/etcd, issue 9109",
 			script:   `etcdutl snapshot restore $OTHER --data-dir m1.data --wal-dir logs/m1.wal >&2`,
-			restored: []string{"m1.data"}, wal: "logs/m1.wal",
+			restored: []string{"m1.data"}, wal: "logs/m1.wal", raised: true,
 		},
 		{
 			name: "the default directory, then copied", source: "easzlab/kubeasz, roles/cluster-restore",
@@ -276,12 +277,19 @@ func restoreCalls() []call {
 			name: "no token", source: "cncamp/101, etcd-ha-demo/restore.sh, variation",
 			script: `for m in m1 m2 m3; do etcdutl snapshot restore $OTHER --name $m --data-dir $m/data --initial-cluster $CLUSTER \
 				--initial-advertise-peer-urls $(peer $m) $ADDED >&2; done`,
-			restored: threeDirs(), differs: "Each host restores its member", works: onlyTheirs, remedy: "ADDED=--initial-cluster-token=new",
+			restored: threeDirs(), differs: "Each host restores its member", works: onlyTheirs, raised: true,
+			remedy: "ADDED=--initial-cluster-token=new",
 		},
 		{
 			name: "the revision after a drill", source: "a script that tests backups, variation",
 			script:   `etcdutl snapshot restore $KUBERNETES --data-dir drill $ADDED >&2`,
 			restored: []string{"drill"}, differs: "New cluster", works: both, remedy: `ADDED="--bump-revision=0 --mark-compacted=false"`,
+		},
+		{
+			name: "one of three running members", source: "etcd's guide \"Disaster recovery\", variation",
+			script:   `etcdutl snapshot restore $OF_THREE --data-dir data $ADDED >&2`,
+			restored: []string{"data"}, differs: "Running members", works: onlyTheirs, raised: true,
+			remedy: "ADDED=--initial-cluster=default=http://localhost:2380",
 		},
 		{
 			name: "the database of a running member", source: "etcd's guide \"Disaster recovery\", variation",

@@ -113,8 +113,8 @@ func newSite(t *testing.T, v etcdtest.Version) site {
 		kit.Must(t, os.WriteFile(filepath.Join(s.ours, name), []byte(wrapper), 0o700))
 	}
 
-	serve := func(certs *etcdtest.TLS, key, value string) *etcdtest.Cluster {
-		c := etcdtest.New(t, etcdtest.Config{Version: v, TLS: certs, Fresh: "the old data has Kubernetes objects and leases"})
+	serve := func(size int, certs *etcdtest.TLS, key, value string) *etcdtest.Cluster {
+		c := etcdtest.New(t, etcdtest.Config{Version: v, Size: size, TLS: certs, Fresh: "the old data has Kubernetes objects and leases"})
 		c.Start(t)
 		_, err := c.Client(t).Put(t.Context(), key, value)
 		kit.Must(t, err)
@@ -125,10 +125,15 @@ func newSite(t *testing.T, v etcdtest.Version) site {
 		namespace = `{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"kube-system"}}`
 	)
 	certs := etcdtest.NewTLS(t)
-	open, secure, login := serve(nil, key, namespace), serve(certs, key, namespace), serve(nil, "app/key", "value")
+	open, secure, login := serve(1, nil, key, namespace), serve(1, certs, key, namespace), serve(1, nil, "app/key", "value")
+	three := serve(3, nil, "app/key", "value")
 
 	dir := t.TempDir()
 	kubernetes, other := filepath.Join(dir, "kubernetes.db"), filepath.Join(dir, "other.db")
+	ofThree := filepath.Join(dir, "three.db")
+	awaitVersion(t, three, v)
+	three.CatchUp(t)
+	save(t, three, ofThree)
 	awaitVersion(t, open, v)
 	awaitVersion(t, login, v)
 	save(t, open, kubernetes)
@@ -138,7 +143,7 @@ func newSite(t *testing.T, v etcdtest.Version) site {
 	s.env = append(os.Environ(),
 		"OPEN="+open.Endpoints()[0], "SECURE="+secure.Endpoints()[0], "LOGIN="+login.Endpoints()[0],
 		"CA="+certs.CA(), "CERT="+certs.Cert("client"), "KEY="+certs.Key("client"),
-		"KUBERNETES="+kubernetes, "OTHER="+other, "RUNNING="+open.Members[0].DataDir, "ADDED=")
+		"KUBERNETES="+kubernetes, "OTHER="+other, "OF_THREE="+ofThree, "RUNNING="+open.Members[0].DataDir, "ADDED=")
 	return s
 }
 
@@ -153,7 +158,7 @@ func (s site) compare(t *testing.T, c call) {
 		t.Fatalf("done with etcd's tools: %t; with ours: %t", theirs.Done, ours.Done)
 	}
 
-	if c.raised {
+	if c.raised && ours.Done {
 		if ours.Revision <= theirs.Revision {
 			t.Errorf("revision %d is not above %d", ours.Revision, theirs.Revision)
 		}
@@ -168,7 +173,7 @@ func (s site) compare(t *testing.T, c call) {
 	}
 
 	if c.remedy != "" {
-		s.compare(t, call{script: c.remedy + "\n" + c.script, saved: c.saved, restored: c.restored})
+		s.compare(t, call{script: c.remedy + "\n" + c.script, saved: c.saved, restored: c.restored, raised: c.raised})
 	}
 }
 

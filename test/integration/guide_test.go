@@ -25,18 +25,18 @@ func TestEtcdGuide(t *testing.T) {
 		_, err := c.Client(t).Put(t.Context(), "key", "value")
 		kit.Must(t, err)
 		c.CatchUp(t)
-		g := followGuide(t, c, requireRevision)
+		g := followGuide(t, c)
 
 		for _, m := range c.Members {
 			command := strings.Replace(g.steps[0], "--name m1", "--name "+m.Name, 1)
 			g.paste([]string{command})
 		}
-		g.requireCluster(".", requireRevision)
+		g.requireCluster(".", requireGuideBump)
 	})
 	t.Run("Kubernetes data", func(t *testing.T) {
 		t.Parallel()
 		c, _ := runbookCluster(t)
-		g := followGuide(t, c, requireAbove)
+		g := followGuide(t, c)
 
 		refusal := g.paste([]string{"! " + g.steps[0]})
 		commands := regexp.MustCompile(`(?m)^ *etcdctl-snapshot-x restore .*`).FindAllString(refusal, -1)
@@ -69,9 +69,8 @@ type guide struct {
 	revision int64
 }
 
-// followGuide runs the commands of the table, and checks their results. byDefault checks the restores without
-// --bump-revision. The cluster is stopped afterwards.
-func followGuide(t *testing.T, c *etcdtest.Cluster, byDefault revisionCheck) guide {
+// followGuide runs the commands of the table, and checks their results. The cluster is stopped afterwards.
+func followGuide(t *testing.T, c *etcdtest.Cluster) guide {
 	const page = "../../docs/comparison.md"
 	old := c.Members[0]
 	r := openPage(t, page, map[string]string{"ENDPOINT": old.ClientURL, "CLUSTER": c.InitialCluster(), "OLD": old.DataDir})
@@ -86,12 +85,12 @@ func followGuide(t *testing.T, c *etcdtest.Cluster, byDefault revisionCheck) gui
 		"etcdutl snapshot restore snapshot.db --data-dir etcdutl.etcd",
 	})
 
-	g.requireMember("one.etcd", byDefault)
+	g.requireMember("one.etcd", requireAbove)
 	g.requireMember("bumped.etcd", requireGuideBump)
-	g.requireMember("copied.etcd", byDefault)
-	g.requireMember("salvaged.etcd", byDefault)
+	g.requireMember("copied.etcd", requireAbove)
+	g.requireMember("salvaged.etcd", requireAbove)
 	g.requireMember("etcdutl.etcd", requireRevision)
-	g.requireCluster("new", byDefault)
+	g.requireCluster("new", requireAbove)
 	return g
 }
 
