@@ -44,6 +44,9 @@ func (c *Client) Assure(ctx context.Context, m MemberStatus) Assurance {
 	}
 
 	for _, alarm := range m.Alarms {
+		if of, name := ParseAlarm(alarm); name == AlarmCorrupt && MayConcern(of, m.MemberID) {
+			a.Complete = false
+		}
 		if text := m.explainAlarm(alarm); text != "" {
 			a.Warnings = append(a.Warnings, text)
 		}
@@ -151,6 +154,9 @@ func (s MemberStatus) explainAlarm(text string) string {
 		return fmt.Sprintf("alarm %s of member %x", alarm, of)
 	}
 }
+
+// MayConcern reports whether an alarm for the member with the ID of may be about member. An ID of 0 is not known.
+func MayConcern(of, member uint64) bool { return of == 0 || member == 0 || of == member }
 
 // AlarmCorrupt is etcd's name of the alarm for members whose data differs.
 const AlarmCorrupt = "CORRUPT"

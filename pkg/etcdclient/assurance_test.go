@@ -54,7 +54,7 @@ func TestAssure(t *testing.T) {
 		}
 		for i, wants := range [][]string{{"alarm NOSPACE", "alarm CORRUPT of member"}, {"alarm NOSPACE", "differs from that of other members"}} {
 			a := client.Assure(t.Context(), members[i])
-			if !a.Complete || len(a.Warnings) != 2 || !containsAll(a.Warnings, wants) {
+			if a.Complete != (i == 0) || len(a.Warnings) != 2 || !containsAll(a.Warnings, wants) {
 				t.Errorf("m%d: %+v, want %q", i+1, a, wants)
 			}
 		}

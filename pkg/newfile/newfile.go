@@ -122,16 +122,21 @@ func (f *File) TakeAfterOld() error {
 // Without replace, it returns ErrExists if the name exists by now.
 func (f *File) Publish(replace bool) error {
 	if replace {
-		if err := os.Rename(f.file.Name(), f.path); err != nil {
-			return err
-		}
-		return f.fs.SyncDir(f.dir())
+		return f.ReplaceAt(f.path)
 	}
 	err := f.fs.Rename(f.file.Name(), f.path)
 	if errors.Is(err, fs.ErrExist) {
 		return existsError(f.path)
 	}
 	return err
+}
+
+// ReplaceAt is like Publish with replace, for a path in the directory of the final name.
+func (f *File) ReplaceAt(path string) error {
+	if err := os.Rename(f.file.Name(), path); err != nil {
+		return err
+	}
+	return f.fs.SyncDir(f.dir())
 }
 
 // Discard closes the file, and removes it unless it was published: then the temporary name no longer exists.

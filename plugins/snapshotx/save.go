@@ -43,7 +43,10 @@ snapshot is written to standard output: wait for the exit code before you use
 it, because 5 means that its SHA-256 is wrong.
 
 Unlike etcdctl, the command only replaces a FILE that is empty. A job that saves
-to the same name each time needs --force, or ETCDCTL_FORCE=true.
+to the same name each time needs --force, or ETCDCTL_FORCE=true. Even then, an
+intact snapshot is not replaced by one of the same cluster with a lower
+revision, or from a member with the alarm CORRUPT. The new one is then saved as
+FILE.rejected, before .zst or .gz, and the exit code is 4.
 
 The file in --from is never changed. It can be a copy of member/snap/db (with
 --skip-hash-check), compressed with zstd or gzip, or - for standard input.
@@ -175,7 +178,7 @@ func (o *SaveOptions) Run(ctx context.Context) error {
 	start := time.Now()
 
 	if o.raises() {
-		saved, err := o.create(ctx, source{name: member.Endpoint, size: member.DBSize, write: func(w *scratch.File) error {
+		saved, err := o.create(ctx, source{name: member.Endpoint, member: member.MemberID, size: member.DBSize, write: func(w *scratch.File) error {
 			_, err := client.Snapshot(ctx, member.Endpoint, w, options)
 			return err
 		}}, reporter)
@@ -193,7 +196,7 @@ func (o *SaveOptions) Run(ctx context.Context) error {
 		return err
 	}
 
-	file, err := o.target().Create()
+	file, err := o.target(member.MemberID).Create()
 	if err != nil {
 		return err
 	}
@@ -224,8 +227,9 @@ const (
 	stdoutDevice = "/dev/stdout"
 )
 
-func (o *SaveOptions) target() savefile.Target {
-	return savefile.Target{Path: o.File, Force: o.Force, NoDigest: true}
+// target returns the file for a snapshot of the member with this ID; 0: not known.
+func (o *SaveOptions) target(member uint64) savefile.Target {
+	return savefile.Target{Path: o.File, Force: o.Force, Input: o.From, Member: member, NoDigest: true}
 }
 
 // pipe is a destination for a snapshot that is not a file, and does not need the expected size.
@@ -253,12 +257,10 @@ type savedFile struct {
 	TotalSize  int64  `json:"totalSize"`
 	Version    string `json:"version"`
 	SHA256     string `json:"sha256"`
-
-	kubernetes bool // an API server has written some of the keys
 }
 
 func newSavedFile(path, sum string, st *snapshot.Status) savedFile {
-	return savedFile{path, st.Hash, st.Revision, st.RaisedFrom, st.TotalKey, st.TotalSize, st.Version, sum, st.Kubernetes}
+	return savedFile{path, st.Hash, st.Revision, st.RaisedFrom, st.TotalKey, st.TotalSize, st.Version, sum}
 }
 
 // result returns the description in all output formats except JSON. The first line is the same as in etcdctl.

@@ -25,7 +25,7 @@ import (
 // saveFrom writes a snapshot file, or a state from an archive, to a new file.
 func (o *SaveOptions) saveFrom(ctx context.Context) error {
 	if o.File != stdout {
-		if err := o.target().Check(o.From); err != nil {
+		if err := o.target(0).Check(); err != nil {
 			return err
 		}
 	}
@@ -174,17 +174,18 @@ func archivedResult(saved savedFile, url string, s archive.State) output.Result 
 	of.Revision = saved.Revision // which can be higher
 	result.JSON = savedArchiveJSON{saved, url, of}
 	if s.Highest > saved.Revision { // the file does not contain this revision
-		result.Simple += fmt.Sprintf("\nThe cluster has reached revision %[1]d since then. To restore the file with a higher revision than that, add:\n  %[2]s --seen-revision %[1]d", s.Highest, bumpFlag(saved.kubernetes))
+		result.Simple += fmt.Sprintf("\nThe cluster has reached revision %[1]d since then. To restore the file with a higher revision than that, add:\n  --seen-revision %[1]d", s.Highest)
 	}
 	return result
 }
 
 // source is a snapshot that create saves.
 type source struct {
-	name  string
-	size  int64                     // its least size in bytes; 0: not known
-	seen  []revision.Evidence       // known revisions of its cluster
-	write func(*scratch.File) error // writes its database to an empty file
+	name   string
+	member uint64                    // ID of the member that it comes from; 0: not known
+	size   int64                     // its least size in bytes; 0: not known
+	seen   []revision.Evidence       // known revisions of its cluster
+	write  func(*scratch.File) error // writes its database to an empty file
 }
 
 func (o *SaveOptions) raises() bool {
@@ -198,7 +199,7 @@ func (o *SaveOptions) create(ctx context.Context, from source, p *progress.Repor
 		return savedFile{}, o.createOnStdout(ctx, from, p)
 	}
 
-	file, err := o.target().Create()
+	file, err := o.target(from.member).Create()
 	if err != nil {
 		return savedFile{}, err
 	}

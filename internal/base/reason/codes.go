@@ -18,6 +18,7 @@ const (
 	NotSnapshot       Code = "not-a-snapshot"       // the file is not an etcd snapshot
 	SnapshotCorrupt   Code = "snapshot-corrupt"     // the snapshot is damaged
 	NoTrailer         Code = "no-trailer"           // the snapshot has no SHA-256 at its end
+	SnapshotKept      Code = "snapshot-kept"        // save has not replaced a snapshot that may have better data than the new one
 	LogCorrupt        Code = "log-corrupt"          // a member's WAL is damaged
 	DataInUse         Code = "data-in-use"          // a running etcd uses the data directory
 	TargetNotEmpty    Code = "target-not-empty"     // the target of a restore is not an empty directory

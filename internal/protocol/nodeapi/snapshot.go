@@ -126,6 +126,7 @@ type ExportRequest struct {
 	File       LentFile
 	To         string // compressed if it ends in .gz or .zst
 	Force      bool   // replace an existing file
+	Member     uint64 // ID of the member that the snapshot comes from; 0: not known
 	Unverified bool   // the snapshot's own SHA-256 was not checked; older programs on a node only check it then
 }
 

@@ -9,11 +9,14 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/revision"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/savefile"
 )
 
 // Common returns the codes for errors about etcd and its files, which are the same in both plugins.
 func Common() Table {
 	return Table{
+		{Is: savefile.ErrKept, Code: NeedsPerson}, // precedes its cause
+
 		{Is: newfile.ErrTarget, Code: BadUsage},
 		{Is: salvage.ErrConfig, Code: BadUsage},
 		{Is: keyspace.ErrCompacted, Code: BadUsage},

@@ -89,7 +89,7 @@ func (t Target) save(ctx context.Context, path string, write func(io.Writer) err
 }
 
 // Move is like Copy for a snapshot that the caller has just checked, and may rename or remove it. It must be in a private
-// directory on the target's file system.
+// directory in WorkDir.
 func (t Target) Move(ctx context.Context, path string) (Result, error) {
 	_, compressed, err := Measure(path)
 	if err != nil {
@@ -120,7 +120,7 @@ func (t Target) Move(ctx context.Context, path string) (Result, error) {
 	if err := plain.OS().Close(); err != nil { // Windows does not rename the open file
 		return Result{}, plain.Explain(err)
 	}
-	return result, w.publish(ctx)
+	return result, w.publish(ctx, result.Status)
 }
 
 // Holds reports whether the target exists with the same snapshot as path, whatever their compression.

@@ -1,5 +1,6 @@
 // Package savefile writes the file of every save command. The file is compressed if its name says so. It appears, or
-// replaces an older one, only after its database was read without an error, and it is on disk.
+// replaces an older one, only after its database was read without an error, and it is on disk. It never replaces an
+// intact snapshot that has better data: see ErrKept.
 //
 // The source of a snapshot checks the SHA-256 while the bytes arrive, so this package only repeats that before it
 // replaces a file. It reads the database from an uncompressed copy, and never unpacks its own result.
@@ -20,6 +21,9 @@ type Target struct {
 	Path  string
 	Force bool // replace an existing file, even if it is not empty
 
+	Input  string // path of a snapshot that the new one is made from, and that is never replaced; "": none
+	Member uint64 // ID of the member that the snapshot comes from; 0: not known
+
 	// NoDigest leaves Result.Converted nil, which saves a SHA-256 of the file.
 	NoDigest bool
 }
@@ -36,16 +40,14 @@ type Digest struct {
 	SHA256 string // hexadecimal
 }
 
-// Check returns an error if the file cannot be created or replaced, or if it is one of inputs.
-func (t Target) Check(inputs ...string) error {
+// Check returns an error if the file cannot be created or replaced, or if it is the input.
+func (t Target) Check() error {
 	if err := newfile.Check(t.Path, t.mayReplace()); err != nil {
 		return suggestForce(err)
 	}
-	for _, input := range inputs {
-		if sameFile(input, t.Path) {
-			err := fmt.Errorf("%s would replace the snapshot that it is made from%.0w", t.Path, newfile.ErrTarget)
-			return hint.New(err, "give another name, because that snapshot is never changed")
-		}
+	if sameFile(t.Input, t.Path) {
+		err := fmt.Errorf("%s would replace the snapshot that it is made from%.0w", t.Path, newfile.ErrTarget)
+		return hint.New(err, "give another name, because that snapshot is never changed")
 	}
 	return nil
 }

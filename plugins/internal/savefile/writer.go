@@ -2,12 +2,8 @@ package savefile
 
 import (
 	"context"
-	"errors"
 	"io"
-	"os"
-	"path/filepath"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
@@ -46,11 +42,6 @@ func (t Target) createPlain() (*scratch.File, error) {
 	return &scratch.File{File: file}, nil
 }
 
-// InTempDir creates a file in TMPDIR for an uncompressed snapshot. The caller must call Discard in the end.
-func InTempDir() (*scratch.File, error) {
-	return scratch.NewFile(filepath.Join(os.TempDir(), "etcd-snapshot.db"))
-}
-
 // newWriter takes ownership of plain.
 func (t Target) newWriter(plain *scratch.File) (w *Writer, err error) {
 	w = &Writer{target: t, plain: plain}
@@ -67,44 +58,17 @@ func (t Target) newWriter(plain *scratch.File) (w *Writer, err error) {
 // Begin returns an error if there is no room for a snapshot of size bytes; 0 means that the size is unknown. Begin is
 // optional, and precedes Write and Draft. It may move the uncompressed copy of a compressed file to TMPDIR.
 func (w *Writer) Begin(size int64) error {
-	if w.packed != nil && w.prefersTempDir(size) {
-		w.tryTempDir(size)
+	if w.packed != nil {
+		if other := w.target.inTempDir(size); other != nil {
+			w.plain.Discard()
+			w.plain = other
+		}
 	}
 	return w.Explain(w.plain.Begin(size))
 }
 
-// prefersTempDir reports whether the target's directory may be too small for both a compressed file and its uncompressed
-// copy. If the size is unknown, it reports whether TMPDIR has more free space.
-func (w *Writer) prefersTempDir(size int64) bool {
-	if size > 0 {
-		return w.plain.Begin(2*size) != nil
-	}
-	free, _, err := durable.Space(os.TempDir())
-	return err == nil && w.plain.Begin(free) != nil
-}
-
 // Explain adds a hint to an error of the uncompressed file, if its disk is full.
-func (w *Writer) Explain(err error) error {
-	err = w.plain.Explain(err)
-	if w.packed != nil && errors.Is(err, newfile.ErrNoSpace) {
-		return hint.New(err, "the snapshot is checked uncompressed: free some space, or set TMPDIR to a directory with enough space for it")
-	}
-	return err
-}
-
-// tryTempDir moves the empty uncompressed copy to TMPDIR, if size bytes can be written there.
-func (w *Writer) tryTempDir(size int64) {
-	other, err := InTempDir()
-	if err != nil {
-		return
-	}
-	if other.Begin(size) != nil {
-		other.Discard()
-		return
-	}
-	w.plain.Discard()
-	w.plain = other
-}
+func (w *Writer) Explain(err error) error { return w.target.Explain(w.plain.Explain(err)) }
 
 // Write appends to the snapshot, and compresses it while it arrives.
 func (w *Writer) Write(b []byte) (int, error) {
@@ -121,13 +85,13 @@ func (w *Writer) Write(b []byte) (int, error) {
 // Draft returns the uncompressed file, for a caller that changes what it has written. Commit then compresses it.
 func (w *Writer) Draft() *scratch.File { return w.plain }
 
-// Commit checks the snapshot, and gives the file its name.
+// Commit checks the snapshot, and gives the file its name. It may return ErrKept.
 func (w *Writer) Commit(ctx context.Context) (Result, error) {
 	result, err := w.complete(ctx)
 	if err != nil {
 		return Result{}, err
 	}
-	return result, w.publish(ctx)
+	return result, w.publish(ctx, result.Status)
 }
 
 // Discard removes the temporary files.
@@ -195,13 +159,20 @@ func (w *Writer) inspect(ctx context.Context) (*snapshot.Status, error) {
 	return status, nil
 }
 
-func (w *Writer) publish(ctx context.Context) error {
-	if err := ctx.Err(); err != nil { // after this, the file exists
-		return err
-	}
+// publish gives the file its name. If the file with that name must be kept, the new one gets the second name.
+func (w *Writer) publish(ctx context.Context, saved *snapshot.Status) error {
 	file := w.plain.File
 	if w.packed != nil {
 		file = w.packed.file
+		w.plain.Discard() // the old file may need this space to be unpacked
+	}
+
+	why := w.target.reasonToKeep(ctx, saved)
+	if err := ctx.Err(); err != nil { // after this, the file exists
+		return err
+	}
+	if why != nil {
+		return w.target.publishBeside(file, why)
 	}
 	return suggestForce(file.Publish(w.target.mayReplace())) // the file may no longer be empty
 }

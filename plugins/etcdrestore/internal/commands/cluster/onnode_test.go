@@ -111,19 +111,17 @@ func checkUploaded(t *testing.T, p *fleettest.Plane, path string) {
 	p.CheckClean(t)
 }
 
-// TestSaveWarnsOfLocalFile checks that save only warns of a local file whose name begins with that of a node.
-func TestSaveWarnsOfLocalFile(t *testing.T) {
+// TestSaveRefusesAmbiguousFile checks that save only refuses a local file whose name begins with that of a node.
+func TestSaveRefusesAmbiguousFile(t *testing.T) {
 	p := fleettest.NewPlane(t)
 	p.Put(t, 3)
 	p.Cluster.CatchUp(t)
 	t.Chdir(t.TempDir())
-	for file, want := range map[string]bool{"host1:a.db": true, "12:00.db": false, "host1:/etc/a.db": false} {
-		var stderr bytes.Buffer
+	for file, want := range map[string]bool{"host1:a.db": true, "./host1:a.db": false, "12:00.db": false, "host1:/etc/a.db": false} {
 		o, _ := saver(t, file)
-		o.Streams.ErrOut = &stderr
-		kit.Must(t, o.save(t.Context(), cli.Fleet(&o.ClusterOptions, p.All())))
-		if strings.Contains(stderr.String(), "warning: "+file+" is a file on this machine") != want {
-			t.Errorf("%s: %q", file, &stderr)
+		err := o.save(t.Context(), cli.Fleet(&o.ClusterOptions, p.All()))
+		if (err != nil) != want || errors.Is(err, newfile.ErrTarget) != want {
+			t.Errorf("%s: %v", file, err)
 		}
 	}
 }

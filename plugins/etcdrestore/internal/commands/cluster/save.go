@@ -19,6 +19,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
 	"github.com/etcd-restore/etcd-restore/internal/run/decision"
+	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
@@ -102,7 +103,7 @@ type SaveOptions struct {
 func (o *SaveOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
 	o.StatefulSet.AddFlags(fs)
-	fs.BoolVar(&o.Force, "force", false, "replace FILE if it exists, after the new snapshot is verified")
+	fs.BoolVar(&o.Force, "force", false, "replace FILE if it exists, unless it is a later snapshot of this cluster; the new one is then saved as FILE.rejected")
 	fs.StringVar(&o.From, "node", "", "save the data of this `NODE` instead of the best one; NODE:/PATH is a data directory or a snapshot there")
 	command.OldName(fs, "from", "node")
 	fs.StringVar(&o.Tail, "tail", "", "without a quorum: `MODE` for the end of the WAL, include (keep all entries) or committed (keep only entries that are known to be committed)")
@@ -180,7 +181,8 @@ func (o *SaveOptions) save(ctx context.Context, f *fleet.Fleet) error {
 		}
 	}
 	if node, _, found := strings.Cut(o.File, ":"); found && !nodepath.Is(o.File) && plane.Node(node) != nil {
-		o.Say("warning: %s is a file on this machine; one on a node needs its absolute path, as in %s:/root/snapshot.db", o.File, node)
+		err := fmt.Errorf("%s can mean a file on %s or on this machine%.0w", o.File, node, newfile.ErrTarget)
+		return hint.New(err, "for the node, give an absolute path, as in %s:/root/snapshot.db; for this machine, give %s", node, hint.Path("./"+o.File))
 	}
 
 	saved, err := plan.Run(ctx, f, o.File)
@@ -203,7 +205,7 @@ func (o *SaveOptions) save(ctx context.Context, f *fleet.Fleet) error {
 
 // checkFile returns an error if FILE cannot be written on this machine.
 func (o *SaveOptions) checkFile() error {
-	return savefile.Target{Path: o.File, Force: o.Force}.Check(o.Base)
+	return savefile.Target{Path: o.File, Force: o.Force, Input: o.Base}.Check()
 }
 
 func (o *SaveOptions) request() save.Request {
@@ -253,7 +255,7 @@ func (o *SaveOptions) startKubelets(plane *topology.ControlPlane) (commands []st
 	for i := range plane.Nodes {
 		n := &plane.Nodes[i]
 		r := n.Report
-		if r == nil || r.Data.Remains == nil {
+		if r == nil || r.Data.Remains == nil || n.Member == nil { // a restore leaves out nodes that are not members
 			continue
 		}
 		needsKubelet := r.Etcd.Runner().ByKubelet() && !r.Kubelet.Running

@@ -109,7 +109,7 @@ type NodeSaveOptions struct {
 
 // AddFlags adds the flags to fs.
 func (o *NodeSaveOptions) AddFlags(fs *pflag.FlagSet) {
-	fs.BoolVar(&o.Force, "force", false, "replace FILE if it exists, after the new snapshot is verified")
+	fs.BoolVar(&o.Force, "force", false, "replace FILE if it exists, unless it is a later snapshot of this cluster; the new one is then saved as FILE.rejected")
 	fs.StringVar(&o.From, "source", "", "`SOURCE` of the snapshot: live or data-dir (default: live if the member answers)")
 	command.OldName(fs, "from", "source")
 	fs.StringVar(&o.Tail, "tail", "", "with data-dir: `MODE` for the end of the WAL, include (keep all entries) or committed (keep only entries that are known to be committed)")
@@ -159,7 +159,7 @@ func (o *NodeSaveOptions) Run(ctx context.Context) error {
 
 // save saves the snapshot into File.
 func (o *NodeSaveOptions) save(ctx context.Context) error {
-	if err := o.target().Check(o.Base); err != nil {
+	if err := o.target().Check(); err != nil {
 		return err
 	}
 	if o.OldDataOf != "" {
@@ -198,7 +198,7 @@ func (o *NodeSaveOptions) save(ctx context.Context) error {
 }
 
 func (o *NodeSaveOptions) target() savefile.Target {
-	return savefile.Target{Path: o.File, Force: o.Force}
+	return savefile.Target{Path: o.File, Force: o.Force, Input: o.Base}
 }
 
 // refuseRunning explains how to save the data of a running etcd.
@@ -235,7 +235,9 @@ func (o *NodeSaveOptions) saveLive(ctx context.Context, f *node.Facts) error {
 
 	reporter := o.Reporter(o.Streams)
 	defer reporter.Finish()
-	writer, err := o.target().Create()
+	target := o.target()
+	target.Member = member.MemberID
+	writer, err := target.Create()
 	if err != nil {
 		return err
 	}

@@ -33,10 +33,10 @@ func (o *NodeSaveOptions) salvageToFile(ctx context.Context, cfg salvage.Config)
 	return report, status, nil
 }
 
-// salvageAndMove salvages into a temporary file next to FILE, because a salvage neither compresses nor replaces a file.
+// salvageAndMove salvages into a temporary file, because a salvage neither compresses nor replaces a file.
 func (o *NodeSaveOptions) salvageAndMove(ctx context.Context, cfg salvage.Config) (*salvage.Report, *snapshot.Status, error) {
 	const name = "salvaged.db"
-	parent := filepath.Dir(o.File)
+	parent := o.target().WorkDir(0)
 	dir, err := scratch.New(parent)
 	if err != nil {
 		err = fmt.Errorf("cannot create a file in %s: %w", parent, cmp.Or(errors.Unwrap(err), err))
@@ -50,7 +50,7 @@ func (o *NodeSaveOptions) salvageAndMove(ctx context.Context, cfg salvage.Config
 		paths := strings.NewReplacer(cfg.Output, o.File, filepath.Dir(cfg.Output), parent)
 		renamed := fmt.Errorf("%s%.0w", paths.Replace(fmt.Sprint(err)), err)
 		if next := hint.TargetOf(ctx).Hint(err); strings.Contains(next, cfg.Output) {
-			renamed = hint.New(renamed, "%s", strings.ReplaceAll(next, cfg.Output, filepath.Join(parent, name)))
+			renamed = hint.New(renamed, "%s", strings.ReplaceAll(next, cfg.Output, filepath.Join(filepath.Dir(o.File), name)))
 		}
 		return report, nil, renamed
 	}

@@ -143,7 +143,7 @@ func (o snapshotOptions) importFile(ctx context.Context, r nodeapi.ImportRequest
 
 func (o snapshotOptions) export(ctx context.Context, r nodeapi.ExportRequest) (nodeapi.Exported, error) {
 	dir, name := filepath.Split(r.To)
-	target := savefile.Target{Path: filepath.Join(o.locate(dir), name), Force: r.Force}
+	target := savefile.Target{Path: filepath.Join(o.locate(dir), name), Force: r.Force, Member: r.Member}
 	saved, err := target.Copy(ctx, r.File.Path, r.File.SHA256)
 	switch {
 	case errors.Is(err, newfile.ErrExists) && target.Holds(ctx, r.File.Path): // the request was repeated

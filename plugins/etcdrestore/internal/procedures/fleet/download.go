@@ -42,14 +42,25 @@ func (l *Loan) Fetch(ctx context.Context, from, path string, inspect func(part s
 
 // Save downloads the snapshot into the file of a save command. from is the name of the node for the user.
 func (l *Loan) Save(ctx context.Context, from string, to savefile.Target) (saved savefile.Result, err error) {
-	err = l.fetch(ctx, from, to.Path, func(file *newfile.File) (err error) {
+	path := to.Path
+	if !hasDownload(filepath.Dir(path)) { // otherwise it is continued there
+		path = filepath.Join(to.WorkDir(l.File.Size), filepath.Base(path))
+	}
+
+	err = l.fetch(ctx, from, path, func(file *newfile.File) (err error) {
 		if err := file.OS().Close(); err != nil {
 			return file.Explain(err)
 		}
 		saved, err = to.Move(ctx, file.Part())
 		return err
 	})
-	return saved, err
+	return saved, to.Explain(err)
+}
+
+// hasDownload reports whether dir has an unfinished download.
+func hasDownload(dir string) bool {
+	_, err := os.Lstat(filepath.Join(dir, scratch.Download))
+	return err == nil
 }
 
 // fetch downloads the snapshot into a temporary file next to path, and passes it to publish. If the link stays down or

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"strconv"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
@@ -53,16 +54,17 @@ func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, file string) (*Result, e
 	}
 	defer loan.Drop(ctx)
 	r.Saved = loan.Saved
+	member, _ := strconv.ParseUint(loan.MemberID, 16, 64) // 0 for the copy of a file
 
 	if onNode {
 		unverified := loan.From == nodeapi.FromFile
-		exported, err := p.export(ctx, loan, to, nodeapi.ExportRequest{File: *loan.File, To: at.File, Force: p.force, Unverified: unverified})
+		exported, err := p.export(ctx, loan, to, nodeapi.ExportRequest{File: *loan.File, To: at.File, Force: p.force, Member: member, Unverified: unverified})
 		r.Hash = exported.Hash
 		r.Written = savefile.Digest{Size: exported.Size, SHA256: exported.SHA256}
 		return r, err
 	}
 
-	saved, err := loan.Save(ctx, p.Node.Name, savefile.Target{Path: file, Force: p.force})
+	saved, err := loan.Save(ctx, p.Node.Name, savefile.Target{Path: file, Force: p.force, Input: p.base, Member: member})
 	if err != nil {
 		return nil, err
 	}
