@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/loopback"
 	"github.com/etcd-restore/etcd-restore/internal/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
@@ -83,7 +84,7 @@ const flagsHint = "check the flags --listen-client-urls and --advertise-client-u
 // without a network.
 func nearest(listen, advertise []string) string {
 	for _, raw := range listen {
-		if u, err := url.Parse(raw); err == nil && isLoopback(u.Hostname()) {
+		if loopback.IsURL(raw) {
 			return raw
 		}
 	}
@@ -98,14 +99,6 @@ func nearest(listen, advertise []string) string {
 		}
 	}
 	return ""
-}
-
-func isLoopback(host string) bool {
-	if host == "localhost" {
-		return true
-	}
-	ip, err := netip.ParseAddr(host)
-	return err == nil && ip.IsLoopback()
 }
 
 // reachable replaces an unspecified address, such as 0.0.0.0, by a loopback address.

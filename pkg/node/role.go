@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/loopback"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
@@ -62,7 +63,7 @@ func (f *Facts) usesOtherHosts() bool {
 	own := f.Manifests.advertised()
 	return !slices.ContainsFunc(servers, func(server string) bool {
 		u, err := url.Parse(server)
-		return err != nil || isLoopback(u.Hostname()) || u.Hostname() == own || u.Hostname() == f.Hostname
+		return err != nil || loopback.Is(u.Hostname()) || u.Hostname() == own || u.Hostname() == f.Hostname
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/loopback"
 	"github.com/etcd-restore/etcd-restore/internal/base/mounts"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/process"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/systemd"
@@ -182,7 +183,7 @@ func (l *inspector) onlyInstalled(ctx context.Context, e *Etcd) bool {
 	_, err := os.Stat(l.node.Path(dir))
 	return errors.Is(err, fs.ErrNotExist) && len(mounts.Missing(ctx, l.node.Root, dir)) == 0 && !slices.ContainsFunc(e.PeerURLs, func(raw string) bool {
 		u, err := url.Parse(raw)
-		return err != nil || !isLoopback(u.Hostname())
+		return err != nil || !loopback.Is(u.Hostname())
 	}) && l.state(ctx, e.File.Name).Since.IsZero()
 }
 
@@ -197,7 +198,7 @@ func (m *Manifests) uses(e *Etcd) bool {
 	ports := portsOf(own)
 	return slices.ContainsFunc(servers, func(server string) bool {
 		u, err := url.Parse(server)
-		isLocal := err == nil && isLoopback(u.Hostname()) && (len(ports) == 0 || slices.Contains(ports, u.Port()))
+		isLocal := err == nil && loopback.Is(u.Hostname()) && (len(ports) == 0 || slices.Contains(ports, u.Port()))
 		return slices.Contains(own, server) || isLocal
 	})
 }

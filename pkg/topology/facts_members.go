@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/loopback"
 	"github.com/etcd-restore/etcd-restore/internal/run/split"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
@@ -266,10 +267,7 @@ func (n *Node) correctURL() {
 const defaultPeerURL = split.DefaultPeerURL
 
 func onLoopback(urls []string) bool {
-	return len(urls) > 0 && !slices.ContainsFunc(urls, func(u string) bool {
-		h := hostOf(u)
-		return h != "localhost" && !strings.HasPrefix(h, "127.") && h != "::1"
-	})
+	return len(urls) > 0 && !slices.ContainsFunc(urls, func(u string) bool { return !loopback.IsURL(u) })
 }
 
 // name returns the name of a member, or its host if it was never started.

@@ -9,6 +9,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/loopback"
 	"github.com/etcd-restore/etcd-restore/internal/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/internal/base/rules"
 	"github.com/etcd-restore/etcd-restore/internal/run/decision"
@@ -516,7 +517,7 @@ func (c *ControlPlane) stale(n *Node) bool {
 
 func address(m *Member) string {
 	for _, u := range m.PeerURLs {
-		if h := hostOf(u); h != "" && h != "localhost" && !strings.HasPrefix(h, "127.") {
+		if h := hostOf(u); h != "" && !loopback.Is(h) {
 			return h
 		}
 	}

@@ -1,10 +1,9 @@
 package history
 
 import (
-	"net/netip"
-	"net/url"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/loopback"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 )
 
@@ -55,7 +54,7 @@ func DoubtAbout(listed []schema.Member, own schema.Member) Doubt {
 	for _, m := range listed {
 		sameName := m.Name == own.Name
 		sameURL := schema.SharesURL(m.PeerURLs, own.PeerURLs)
-		sameAddress := sameURL && !slices.ContainsFunc(own.PeerURLs, isLoopback)
+		sameAddress := sameURL && !slices.ContainsFunc(own.PeerURLs, loopback.IsURL)
 		switch {
 		case sameName && sameURL && own.Name != defaultName:
 			return ""
@@ -66,16 +65,4 @@ func DoubtAbout(listed []schema.Member, own schema.Member) Doubt {
 		}
 	}
 	return doubt
-}
-
-func isLoopback(raw string) bool {
-	u, err := url.Parse(raw)
-	if err != nil {
-		return false
-	}
-	ip, err := netip.ParseAddr(u.Hostname())
-	if err != nil {
-		return u.Hostname() == "localhost"
-	}
-	return ip.IsLoopback()
 }

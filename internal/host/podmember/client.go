@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/bounded"
+	"github.com/etcd-restore/etcd-restore/internal/base/loopback"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 )
 
@@ -42,7 +43,7 @@ func (m *Member) endpoint() string {
 	if peers := m.URLs("initial-advertise-peer-urls"); len(peers) > 0 {
 		host = parse(peers[0]).Hostname()
 	}
-	if host == AnyAddress || isLoopback(host) { // that would be the work pod
+	if host == AnyAddress || loopback.Is(host) { // that would be the work pod
 		host = cmp.Or(m.env[VarAddress], host)
 	}
 
@@ -50,21 +51,19 @@ func (m *Member) endpoint() string {
 		u := parse(advertised)
 		h := u.Hostname()
 		alone := !m.Advertises() && !m.Unknown
-		certified := alone && u.Scheme == "https" && h != AnyAddress && !isLoopback(h) // its certificate lacks the address
+		certified := alone && u.Scheme == "https" && h != AnyAddress && !loopback.Is(h) // its certificate lacks the address
 		if h == host || strings.HasPrefix(h, m.Pod+".") || certified {
 			return advertised
 		}
 	}
 
 	for _, listen := range m.URLs("listen-client-urls") {
-		if u := parse(listen); !isLoopback(u.Hostname()) {
+		if u := parse(listen); !loopback.Is(u.Hostname()) {
 			return u.Scheme + "://" + net.JoinHostPort(host, u.Port())
 		}
 	}
 	return "http://" + net.JoinHostPort(host, "2379")
 }
-
-func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
 
 // parse returns an empty URL for an invalid one, with which etcd would not start.
 func parse(text string) *url.URL {

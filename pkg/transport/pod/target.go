@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/loopback"
 	"github.com/etcd-restore/etcd-restore/internal/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/layout"
@@ -201,8 +202,7 @@ func usesOwnEtcd(p *corev1.Pod) bool {
 	if !isComponent(p, "kube-apiserver") {
 		return false
 	}
-	own := []string{"127.0.0.1", "::1", "localhost", p.Status.HostIP}
-	return slices.ContainsFunc(etcdHosts(p), func(host string) bool { return slices.Contains(own, host) })
+	return slices.ContainsFunc(etcdHosts(p), func(host string) bool { return loopback.Is(host) || host == p.Status.HostIP })
 }
 
 // etcdHosts returns the hosts in the --etcd-servers of an API server.

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/loopback"
 	"github.com/etcd-restore/etcd-restore/internal/db/history"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
@@ -125,7 +126,7 @@ func (l *List) AddMember(m schema.Member) {
 func (l List) addPeers() {
 	for i, m := range l {
 		for _, host := range m.Hosts {
-			if _, err := netip.ParseAddr(host); err == nil && !isLoopback(host) {
+			if _, err := netip.ParseAddr(host); err == nil && !loopback.Is(host) {
 				l[i].Peers = join(l[i].Peers, []string{net.JoinHostPort(host, "2380")})
 			}
 		}
@@ -152,15 +153,7 @@ func (l *List) add(m Machine) {
 // machines have.
 func (m Machine) same(other Machine) bool {
 	return slices.ContainsFunc(m.Names, func(name string) bool { return hasFold(other.Names, name) }) ||
-		slices.ContainsFunc(m.Hosts, func(host string) bool { return !isLoopback(host) && hasFold(other.Hosts, host) })
-}
-
-func isLoopback(host string) bool {
-	if host == "localhost" {
-		return true
-	}
-	ip, err := netip.ParseAddr(host)
-	return err == nil && ip.IsLoopback()
+		slices.ContainsFunc(m.Hosts, func(host string) bool { return !loopback.Is(host) && hasFold(other.Hosts, host) })
 }
 
 func hasFold(all []string, word string) bool {
