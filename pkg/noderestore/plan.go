@@ -1,11 +1,11 @@
 package noderestore
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/internal/base/runid"
+	"github.com/etcd-restore/etcd-restore/internal/base/textencoding"
 	"github.com/etcd-restore/etcd-restore/internal/base/typedjson"
 	"github.com/etcd-restore/etcd-restore/internal/run/split"
 	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
@@ -178,11 +179,11 @@ func Decode(text []byte) (*Plan, error) {
 	return &p, nil
 }
 
-// IsPlan reports whether a file that begins with head is a plan, and not a snapshot.
-func IsPlan(head []byte) bool {
-	head = bytes.TrimLeft(head, " \t\r\n")
-	return bytes.HasPrefix(head, []byte("{")) || bytes.HasPrefix(head, []byte("apiVersion:"))
-}
+// planStart matches the start of a plan in JSON or YAML, after any empty lines, comments and document markers.
+var planStart = regexp.MustCompile(`^(\s|#.*\n|---\s)*(\{|apiVersion:|kind:)`)
+
+// IsPlan reports whether a file that begins with head is a plan, and not a snapshot. It accepts UTF-8 and UTF-16.
+func IsPlan(head []byte) bool { return planStart.Match(textencoding.Decode(head)) }
 
 // Cluster returns the membership of the new cluster.
 func (d *Decision) Cluster() (*membership.Cluster, error) {

@@ -6,6 +6,9 @@ import (
 	"io"
 	"os"
 
+	"sigs.k8s.io/yaml"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/textencoding"
 	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
@@ -18,6 +21,10 @@ func Modes() []string {
 
 // Stdin is the argument for standard input. A command only gets it for a plan, because a snapshot is replaced by a file.
 const Stdin = "-"
+
+// planHead is the number of bytes in which IsPlan searches for the start of a plan. A file with longer comments at its top
+// is taken for a snapshot.
+const planHead = 64 << 10
 
 // IsPlan reports whether the file starts like a plan. It only opens regular files: a pipe could block,
 // and could not be read a second time.
@@ -35,12 +42,17 @@ func IsPlan(source string) (bool, error) {
 	}
 	defer f.Close()
 
-	head := make([]byte, 64)
+	head := make([]byte, planHead)
 	n, err := io.ReadFull(f, head)
 	if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return false, nil // opening the snapshot returns the error
 	}
 	return noderestore.IsPlan(head[:n]) && !archiveinput.WrapsSnapshot(io.MultiReader(bytes.NewReader(head[:n]), f)), nil
+}
+
+// PlanJSON converts the content of a plan's file to JSON. The content is JSON or YAML, in UTF-8 or UTF-16.
+func PlanJSON(text []byte) ([]byte, error) {
+	return yaml.YAMLToJSON(textencoding.Decode(text)) // JSON is valid YAML
 }
 
 // Tails returns the values of --tail.

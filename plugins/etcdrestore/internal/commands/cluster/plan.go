@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"sigs.k8s.io/yaml"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/bounded"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
@@ -223,7 +222,7 @@ func (o *PlanOptions) planText() ([]byte, error) {
 		return nil, err
 	}
 
-	if text, err = yaml.YAMLToJSON(text); err != nil { // JSON is valid YAML
+	if text, err = cli.PlanJSON(text); err != nil {
 		return nil, fmt.Errorf("%w: %w", recovery.ErrPlan, err)
 	}
 	return text, nil

@@ -13,7 +13,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"sigs.k8s.io/yaml"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/bounded"
 	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
@@ -328,7 +327,7 @@ func (o *NodePlanOptions) read(ctx context.Context) (*noderestore.Plan, error) {
 		return nil, err
 	}
 
-	if text, err = yaml.YAMLToJSON(text); err != nil { // JSON is valid YAML
+	if text, err = cli.PlanJSON(text); err != nil {
 		return nil, fmt.Errorf("%w: %w", noderestore.ErrPlan, err)
 	}
 	plan, err := noderestore.Decode(text)

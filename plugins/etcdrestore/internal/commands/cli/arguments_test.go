@@ -1,0 +1,57 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
+
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+)
+
+func isPlan(t *testing.T, content string) bool {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "plan")
+	kit.Must(t, os.WriteFile(file, []byte(content), 0o600))
+	is, err := IsPlan(file)
+	kit.Must(t, err)
+	return is
+}
+
+// TestEditedPlans reads a plan as editors and shells save it.
+func TestEditedPlans(t *testing.T) {
+	t.Parallel()
+	const plan = `{"apiVersion":"etcd-restore/v1","kind":"NodePlan"}`
+	encodings := map[string]encoding.Encoding{
+		"UTF-8":                encoding.Nop,
+		"UTF-8 with a BOM":     unicode.UTF8BOM,
+		"UTF-16":               unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
+		"UTF-16, big endian":   unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
+		"UTF-16 without a BOM": unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
+	}
+
+	for _, top := range []string{"", "\r\n", "---\n", "# approved\r\n\r\n--- # by Zoë\r\n", strings.Repeat("# a long review\n", 1000)} {
+		for _, body := range []string{plan, "apiVersion: etcd-restore/v1\r\nkind: NodePlan\r\n", "kind: NodePlan\napiVersion: etcd-restore/v1\n"} {
+			for name, e := range encodings {
+				content, err := e.NewEncoder().String(top + body)
+				kit.Must(t, err)
+				text, err := PlanJSON([]byte(content))
+				if is := isPlan(t, content); !is || err != nil || string(text) != plan {
+					t.Errorf("%s, %.30q, %q: a plan: %t; %s, %v", name, top, body, is, text, err)
+				}
+			}
+		}
+	}
+}
+
+func TestOtherFilesAreNotPlans(t *testing.T) {
+	t.Parallel()
+	for _, content := range []string{"", "\x00\x00\x00\x00", "-----BEGIN AGE ENCRYPTED FILE-----\n", "# only {a comment}\n", strings.Repeat("#\n", planHead/2) + "{}"} {
+		if isPlan(t, content) {
+			t.Errorf("%.40q is taken for a plan", content)
+		}
+	}
+}
