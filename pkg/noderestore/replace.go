@@ -157,8 +157,11 @@ func (r replacer) replacedBy(n downgrade.Node, id string) (all []downgrade.Manif
 	}
 
 	run, err := Find(runs, id)
-	if errors.Is(err, journal.ErrNoRun) || !run.State.Committed {
-		return nil, nil
+	if errors.Is(err, journal.ErrNoRun) {
+		return nil, checkReadable(runs, id)
+	}
+	if run.Err != nil || !run.State.Committed {
+		return nil, checkReadable([]journal.Summary{run}, id)
 	}
 	plan, err := Decode(run.Plan)
 	if err != nil {
@@ -184,6 +187,17 @@ func (r replacer) replacedBy(n downgrade.Node, id string) (all []downgrade.Manif
 		all = append(all, m)
 	}
 	return all, nil
+}
+
+// checkReadable returns an error if a journal cannot be read, because it may belong to the restore with this ID.
+func checkReadable(runs []journal.Summary, id string) error {
+	for _, r := range runs {
+		if r.Err != nil {
+			err := fmt.Errorf("it is not known which manifests restore %s has replaced: run %s: %w", id, r.Name, r.Err)
+			return hint.Default(err, "see what to do: %s", hint.OnNode("status"))
+		}
+	}
+	return nil
 }
 
 // noEffect matches flags of etcd whose change would mislead the user: the paths are those in the container, and an etcd
