@@ -6,14 +6,13 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/link/sudostream"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 )
 
-// errCannotEncrypt is returned if the program on the host is too old for encrypted streams. It has not read any input.
-var errCannotEncrypt = errors.New("the program cannot encrypt")
-
-// runEncrypted is run for an agent that encrypts its standard input and output.
+// runEncrypted is run for an agent that encrypts its standard input and output. It sends no input to a program that cannot
+// do that, because sudo's log could then contain snapshots and keys.
 func (n *Node) runEncrypted(ctx context.Context, c call) error {
 	input := c.in
 	output := orDiscard(c.stdout)
@@ -47,7 +46,8 @@ func (n *Node) runEncrypted(ctx context.Context, c call) error {
 
 	const unknownCommand = 2
 	if exit, is := errors.AsType[*transport.ExitError](err); is && exit.Code == unknownCommand && !exchanged {
-		return errCannotEncrypt
+		err := fmt.Errorf("%s: %w: it is too old to encrypt its input and output, which sudo may record", n.Name(), transport.ErrProgram)
+		return hint.New(err, "give --node-program a file with the version of this program, or omit the flag")
 	}
 
 	onlyStreamFailed := err == nil && streamErr != nil
@@ -55,15 +55,4 @@ func (n *Node) runEncrypted(ctx context.Context, c call) error {
 		return fmt.Errorf("%s: %w: %w", n.Name(), transport.ErrConnection, streamErr)
 	}
 	return err
-}
-
-// stopEncrypting warns the user, before the first request is sent unencrypted.
-func (n *Node) stopEncrypting() {
-	n.warned.Do(func() {
-		if warn := n.link.group.Warn; warn != nil {
-			warn(n.Name() + ": the program for the nodes is too old to encrypt its input and output. If sudo records them " +
-				"(log_input, log_output), snapshots and keys stay readable in /var/log/sudo-io")
-		}
-		n.unencrypted.Store(true)
-	})
 }

@@ -45,9 +45,6 @@ type Node struct {
 	link    *link
 	reached atomic.Bool // a login has succeeded
 
-	unencrypted atomic.Bool // the program cannot hide its streams from sudo
-	warned      sync.Once
-
 	program installed
 }
 
@@ -115,11 +112,8 @@ func (n *Node) Run(ctx context.Context, c transport.Command) error {
 	}
 	in := transport.NewInput(c)
 	defer in.Close()
-	if n.cfg.Sudo && !n.unencrypted.Load() {
-		if err := n.runEncrypted(ctx, n.agentCall(program+" "+sudostream.Verb, in, c)); !errors.Is(err, errCannotEncrypt) {
-			return err
-		}
-		n.stopEncrypting()
+	if n.cfg.Sudo {
+		return n.runEncrypted(ctx, n.agentCall(program+" "+sudostream.Verb, in, c))
 	}
 	return n.run(ctx, n.agentCall(program+" "+transport.AgentVerb, in, c))
 }

@@ -251,26 +251,22 @@ func TestSudoRefuses(t *testing.T) {
 	}
 }
 
-// If the program on the node cannot encrypt, the user is warned before a request is sent.
+// If the program on the node cannot encrypt, no request is sent.
 func TestSudoWithOldProgram(t *testing.T) {
 	t.Parallel()
 	h, c := sudoHost(t, audited+withoutPassword, "")
 	h.write(t, "log/old-program", "")
-	secret, warnings := filepath.Base(h.dir)+"-secret", 0
-	c.Group = &ssh.Group{Warn: func(string) {
-		if warnings++; bytes.Contains(h.logs(t), []byte(secret)) {
-			t.Error("the warning is too late")
-		}
-	}}
+	secret := filepath.Base(h.dir) + "-secret"
 	n, err := ssh.Dial(t.Context(), c)
 	kit.Must(t, err)
 	defer n.Close()
-	for range 2 {
-		var out strings.Builder
-		kit.Must(t, n.Run(t.Context(), transport.Command{Args: []string{"echo"}, Stdin: strings.NewReader(secret), Stdout: &out}))
-		if !strings.HasSuffix(out.String(), secret) || warnings != 1 || !bytes.Contains(h.logs(t), []byte(secret)) {
-			t.Errorf("output %q, %d warnings", out.String(), warnings)
-		}
+
+	err = n.Run(t.Context(), transport.Command{Args: []string{"echo"}, Stdin: strings.NewReader(secret)})
+	if !errors.Is(err, transport.ErrProgram) || !strings.Contains(hint.Of(err), "--node-program") {
+		t.Errorf("%v; hint: %s", err, hint.Of(err))
+	}
+	if bytes.Contains(h.logs(t), []byte(secret)) {
+		t.Error("sudo has recorded the input")
 	}
 }
 
