@@ -68,8 +68,8 @@ func (s *subject) snapshotOrigin(ctx context.Context) []Finding {
 	return nil
 }
 
-// compareCAs is the check for a node without old data; why says what is missing. A difference is only a warning, because the CA
-// may have been replaced since the snapshot.
+// compareCAs is the check for a node without old data; why says what is missing. If the CA has been replaced since the
+// snapshot, the user has to ignore the error.
 func (s *subject) compareCAs(ctx context.Context, file, why string) []Finding {
 	theirs := s.contents(ctx).authorities
 	if e := s.Snapshot.Excerpt; e != nil {
@@ -79,7 +79,7 @@ func (s *subject) compareCAs(ctx context.Context, file, why string) []Finding {
 	case len(theirs) == 0 || len(s.Facts.Authorities) == 0:
 		return skip("%s", why)
 	case history.Disjoint(theirs, s.Facts.Authorities):
-		return warn(hint.New(fmt.Errorf("%w: %s has another CA than the node", ErrOrigin, file),
+		return bad(hint.New(fmt.Errorf("%w: %s has another CA than the node", ErrOrigin, file),
 			"use a snapshot of this cluster, unless you have replaced its CA since then"))
 	}
 	return nil

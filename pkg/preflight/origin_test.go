@@ -57,7 +57,7 @@ func TestSnapshotOrigin(t *testing.T) {
 			want: skips("has started an empty cluster"),
 		},
 		"no old data, and the same CA": {change: withCA(true)},
-		"no old data, and another CA":  {change: withCA(false), want: warnings("has another CA")},
+		"no old data, and another CA":  {change: withCA(false), want: fails("has another CA")},
 		"another prefix": {
 			change: func(t *testing.T, w *world) { w.component(t, "kube-apiserver", "--etcd-prefix=/elsewhere") },
 			want:   fails("it has no namespace kube-system"),

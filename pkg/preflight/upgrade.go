@@ -8,12 +8,15 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/versiontag"
+	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/internal/host/storedconfig"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
 // kubernetesVersion compares the version in the snapshot's kubeadm-config with the version of the API server. They
 // differ if Kubernetes was upgraded after the snapshot was taken.
-func (s *subject) kubernetesVersion(context.Context) []Finding {
+func (s *subject) kubernetesVersion(ctx context.Context) []Finding {
 	if s.Replaces { // the manifests are chosen for the snapshot
 		return s.kubeletAccess()
 	}
@@ -46,10 +49,25 @@ func (s *subject) kubernetesVersion(context.Context) []Finding {
 			"but the control plane keeps the new version, and kubeadm-config no longer matches it", was, server),
 			"to downgrade the control plane to %s, too, add this flag: --downgrade", was)), s.kubeletAccess()...)
 	case !sameMinor:
-		return warn(hint.New(fmt.Errorf("the snapshot is from Kubernetes %s, and this API server has version %s: it may not be able to read all objects", was, server),
-			"run the version of the snapshot: write it into the manifests of the control plane"))
+		err := hint.New(fmt.Errorf("the snapshot is from Kubernetes %s, and this API server has version %s: it may not be able to read all objects", was, server),
+			"use a snapshot from Kubernetes %s, or write version %s into the manifests of the control plane", minorOf(server), was)
+		if s.isBeingUpgradedTo(ctx, was) {
+			return warn(err)
+		}
+		return bad(err)
 	}
 	return nil
+}
+
+// isBeingUpgradedTo reports whether the node's current data already has a minor version of Kubernetes in its kubeadm-config.
+// An older API server then already uses such data, because kubeadm upgrades one node after the other.
+func (s *subject) isBeingUpgradedTo(ctx context.Context, version *semver.Version) bool {
+	var current *semver.Version
+	err := snapshot.Peek(ctx, datadir.DBPath(s.Facts.Data.Dir.Local), func(f *snapshot.File) error {
+		current = versiontag.Parse(kubeadm.Version(storedconfig.Read(ctx, f)))
+		return nil
+	})
+	return err == nil && versiontag.Minor(current) == versiontag.Minor(version)
 }
 
 // kubeletAccess checks that the API server can still use the kubelets with a snapshot from before an upgrade. Since 1.36.1,

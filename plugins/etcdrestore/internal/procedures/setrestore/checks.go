@@ -62,7 +62,7 @@ func (p *Restore) Check(ctx context.Context) error {
 		p.versionCheck(reports),
 		statefulset.Check("EtcdCertificates", false, badCertificate(reports...)),
 		statefulset.Check("RootPassword", false, otherPassword(facts, volumes[0])),
-		statefulset.Warning("SnapshotOrigin", p.otherOrigin(facts)),
+		statefulset.Check("SnapshotOrigin", false, p.otherOrigin(facts)),
 	})
 
 	report, err := preflight.Evaluate(ctx, checks, p.request.Ignore)
@@ -209,7 +209,7 @@ func (p *Restore) otherOrigin(facts snapshot.Facts) error {
 	}
 
 	return hint.New(fmt.Errorf("the snapshot is from members at other addresses, such as %s", strings.Join(facts.Members[0].PeerURLs, ",")),
-		"make sure that it belongs to %s", p.StatefulSet.Target)
+		"use a snapshot of %s, unless you want to copy the data of another etcd into it", p.StatefulSet.Target)
 }
 
 // unknownCommand refuses a change if the command of the container is not understood. No other check can rely on its settings.

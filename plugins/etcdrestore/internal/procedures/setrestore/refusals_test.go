@@ -53,6 +53,19 @@ func TestStatefulSetRefusals(t *testing.T) {
 	})
 }
 
+func TestSnapshotOfAnotherEtcd(t *testing.T) {
+	t.Parallel()
+	other := newScene(t, etcdtest.Config{Size: 1}).save(t)
+	n := newScene(t, etcdtest.Config{Size: 1})
+	n.put(t, "own")
+
+	const ignore = "--ignore-preflight-errors=SnapshotOrigin"
+	requireTexts(t, n.expect(t, refused, "restore", other, "--yes"), "members at other addresses", ignore)
+	n.requireKeys(t, "early own ")
+	n.expect(t, 0, "restore", other, "--yes", ignore)
+	n.requireKeys(t, "early ")
+}
+
 // setEdit changes a StatefulSet, and its container of etcd.
 type setEdit func(*appsv1.StatefulSet, *corev1.Container)
 
