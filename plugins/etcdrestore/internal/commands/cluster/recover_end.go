@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -49,7 +50,7 @@ func (r *recovering) verifyRepair(ctx context.Context, plane *topology.ControlPl
 }
 
 // verifyHealthy checks a control plane that needs no remedy. The command check sees more than a survey, such as the
-// controllers, and the data of large members. Failures without a known cause do not change the exit code, because etcd serves.
+// controllers, and the data of large members. If a check does not pass, it returns the error of check.
 func (r *recovering) verifyHealthy(ctx context.Context, plane *topology.ControlPlane) (err error) {
 	defer r.Waiting("the nodes to answer, and the members to compare their data")()
 	check := r.fleet.Checker("", proof.Scope{Excluded: withHosts(plane, r.ExcludeNode), Hints: r.Hints()})
@@ -65,15 +66,29 @@ func (r *recovering) verifyHealthy(ctx context.Context, plane *topology.ControlP
 		return r.handOver(r.advisor().CommandsFor(plane, steps)...)
 	}
 
+	if err := r.report.Check.Err(); err != nil {
+		return r.reportOpenChecks(ctx, plane, err)
+	}
+
 	r.report.Outcome = outcomeNothing
 	if n := plane.Nodes[0]; n.Report != nil && n.Report.Restored != nil { // the nodes finish an interrupted restore by themselves
 		r.report.Message += " The last restore, " + n.Report.Restored.Decision + ", is complete."
 	}
-	if r.report.Check.Err() != nil {
-		r.report.Next = append(r.report.Next, r.checkCommand())
-	}
 	r.addAdvice(ctx, plane)
 	return nil
+}
+
+// reportOpenChecks reports a control plane whose etcd needs no remedy, and whose checks have ended with err. It returns err.
+func (r *recovering) reportOpenChecks(ctx context.Context, plane *topology.ControlPlane, err error) error {
+	r.report.Outcome = outcomeManual
+	r.report.State = topology.StateUnknown
+	if errors.Is(err, proof.ErrFailed) {
+		r.report.State = topology.StateDegraded
+	}
+	r.report.Message = "etcd needs no repair, but some checks have not passed, and recover has no fix for them."
+	r.report.Next = append(r.report.Next, r.checkCommand())
+	r.addAdvice(ctx, plane)
+	return err
 }
 
 // addAdvice adds the findings and steps of status for a healthy control plane, and the command that uses the backup.

@@ -63,6 +63,7 @@ func TestAdviceAtTheEnd(t *testing.T) {
 		"all well":           "# only to go back in time: kubectl etcd-restore restore a.db",
 	} {
 		r := newRecovering(t, "a.db")
+		r.fleet = checkedFleet(r, func(*proof.Facts) {})
 		kit.Must(t, r.end(t.Context(), remedy.Choose(planeIn(t, situation), true)))
 
 		r.report.Remedies = []*screen{{Does: "rejoin cp3"}}
@@ -70,6 +71,39 @@ func TestAdviceAtTheEnd(t *testing.T) {
 			if text := r.report.Words(); !strings.Contains(oneLine(text), want) {
 				t.Errorf("%s: no %q in:\n%s", situation, want, text)
 			}
+		}
+	}
+}
+
+// checkedFleet returns two nodes that pass all checks, unless change prevents that.
+func checkedFleet(r *recovering, change func(*proof.Facts)) *fleet.Fleet {
+	nodes := &fleet.Nodes{}
+	for name, id := range map[string]string{"cp1": "a1", "cp2": "a2"} {
+		nodes.All = append(nodes.All, &fleettest.Node{Host: name, Answer: func([]string) (any, error) {
+			facts := fleettest.Facts(name, id)
+			facts.Hashes = []proof.Hash{{Member: id, Revision: 100, Hash: 1}}
+			change(&facts)
+			return facts, nil
+		}})
+	}
+	return cli.Fleet(&r.ClusterOptions, nodes)
+}
+
+// If etcd needs no repair and a check does not pass, recover ends with the error of check, and does not report a healthy cluster.
+func TestOpenChecksAtTheEnd(t *testing.T) {
+	t.Parallel()
+	for state, tc := range map[string]struct {
+		change func(*proof.Facts)
+		want   error
+	}{
+		topology.StateDegraded: {func(f *proof.Facts) { f.API.Controllers[0].Renewed = f.Time.Add(-time.Hour) }, proof.ErrFailed},
+		topology.StateUnknown:  {func(f *proof.Facts) { f.Hashes[0].Error = "deadline exceeded" }, proof.ErrUnknown},
+	} {
+		r := newRecovering(t, "")
+		r.fleet = checkedFleet(r, tc.change)
+		err := r.end(t.Context(), remedy.Choose(planeIn(t, "all well"), false))
+		if !errors.Is(err, tc.want) || r.report.State != state || r.report.Outcome != outcomeManual {
+			t.Errorf("%s: %v, outcome %s\n%s", state, err, r.report.Outcome, r.report.Words())
 		}
 	}
 }

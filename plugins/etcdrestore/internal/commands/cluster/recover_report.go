@@ -59,11 +59,7 @@ func (r recoveryReport) Words() string {
 	case outcomePlanned:
 		return r.Remedies[0].Words() + "This was a dry run: nothing was changed.\n"
 	case outcomeNothing:
-		if r.Check.Err() == nil {
-			p.Line("Nothing to recover: %s", r.Message)
-		} else {
-			p.Line("Some checks have not passed, and recover has no fix for them. %s", r.Message)
-		}
+		p.Line("Nothing to recover: %s", r.Message)
 	case outcomeManual:
 		p.Fold("", "  ", strings.ToUpper(r.State)+": "+r.Message)
 		p.Fact("At stake:", "%s", r.Stake)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
@@ -100,7 +101,7 @@ func TestConsent(t *testing.T) {
 		accept      []string
 		want        error
 	}{
-		{"all well", "", nil, nil},
+		{"all well", "", nil, proof.ErrUnknown}, // these nodes do not answer the checks
 		{"cp2 cp3 off, cp1 leaderless", "", riskNames(remedy.Risks()), remedy.ErrManual},
 		{"cp2 differs", "", []string{"backup"}, remedy.ErrNotAccepted},
 		{"cp1 hangs, cp2 cp3 damaged", "", nil, remedy.ErrNotAccepted},
