@@ -28,6 +28,7 @@ type standing struct {
 	runs     bool
 	members  int
 	older    bool // it has not begun empty next to data that reaches further
+	recent   bool // no other cluster of one member has clearly more writes
 	revision int64
 	index    uint64
 	name     string // the first one wins
@@ -49,6 +50,7 @@ func (c *ControlPlane) standingOf(r *Report) standing {
 	if s.serves && r.solitary() { // such clusters overtake each other, and the choice has to be the same in each survey
 		behind := len(c.reporting(func(other *Report) bool { return other.Revision() > r.Revision() })) > 0
 		s.older = !r.grownFromEmpty() || !behind
+		s.recent = len(c.reporting(r.isOutwrittenBy)) == 0
 		s.revision = 0
 		s.index = 0
 		s.name = r.Hostname
@@ -65,6 +67,19 @@ func (c *ControlPlane) standingOf(r *Report) standing {
 		}
 	}
 	return s
+}
+
+// idleWrites is the number of revisions by which idle Kubernetes clusters overtake each other, because each one renews its
+// leases. Up to this difference, clusters count as equally recent, and the name decides.
+const idleWrites = 100
+
+// isOutwrittenBy reports whether another node serves a cluster of one member that has clearly more writes.
+func (r *Report) isOutwrittenBy(other *Report) bool {
+	limit := r.Revision()
+	if r.Role.HasAPIServer() || r.System != "" {
+		limit += idleWrites
+	}
+	return other.Health.Serves && other.solitary() && !other.emptied() && other.Revision() > limit
 }
 
 // followsLastRestore reports whether a node has the data of the last restore, or has replaced that by a cluster that serves.
@@ -89,6 +104,7 @@ func (s standing) compare(other standing) int {
 		cmp.Compare(oneIf(s.runs), oneIf(other.runs)),
 		cmp.Compare(s.members, other.members),
 		cmp.Compare(oneIf(s.older), oneIf(other.older)),
+		cmp.Compare(oneIf(s.recent), oneIf(other.recent)),
 		cmp.Compare(s.revision, other.revision),
 		cmp.Compare(s.index, other.index),
 		cmp.Compare(other.name, s.name),

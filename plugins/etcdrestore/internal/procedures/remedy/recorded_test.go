@@ -41,6 +41,9 @@ func TestStableChoiceOfCluster(t *testing.T) {
 	t.Parallel()
 	for ahead := range 3 {
 		in := readReports(t, "testdata/outages/each-member-restored")
+		for _, a := range in.Answers {
+			a.Report.System = "c0ffee00-0000-4000-8000-000000000001" // the data is Kubernetes'
+		}
 		in.Answers[ahead].Report.Data.Revision++
 		slices.Reverse(in.Answers)
 		if got := choose(t, in).Plane.Clusters[0].Nodes; !slices.Equal(got, []string{"cp1"}) {
