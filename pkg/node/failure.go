@@ -45,7 +45,7 @@ func (l *inspector) failure(ctx context.Context) *failure.Facts {
 		parts.Go(func() { l.addEtcdFailure(ctx, found) })
 		parts.Go(func() { kubeletFiles = l.addKubeletFailure(ctx, found) })
 		parts.Go(func() { l.addRuntimeFailure(ctx, found) })
-		parts.Go(func() { found.ConfiguredImage = l.configuredImage(ctx) })
+		parts.Go(func() { l.addMirrorPod(ctx, found) })
 		parts.Go(func() { found.ServerErrors = l.serverErrors() })
 		parts.Go(func() { found.PortHolders = l.portHolders() })
 	}

@@ -1,12 +1,14 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"strings"
 
 	"github.com/coreos/go-semver/semver"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/internal/base/versiontag"
+	"github.com/etcd-restore/etcd-restore/internal/run/failure"
 	"github.com/etcd-restore/etcd-restore/pkg/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/host/storedconfig"
@@ -89,21 +91,21 @@ func (l *inspector) dataVersion(ctx context.Context) string {
 	return version
 }
 
-// configuredImage returns the image of a stopped etcd without a manifest, according to kubeadm-config in its data. It returns
-// nil for any other etcd, and if that configuration cannot be read.
-func (l *inspector) configuredImage(ctx context.Context) *nodesetup.Image {
+// addMirrorPod adds the image and the flags that a stopped etcd without a manifest has had, if its data shows them.
+func (l *inspector) addMirrorPod(ctx context.Context, found *failure.Facts) {
 	f := l.facts
 	if !f.etcdFails() || f.Etcd.Err == nil || f.Data.Err != nil || f.Data.Running {
-		return nil
+		return
 	}
 
-	var config []byte
-	err := snapshot.Peek(ctx, datadir.DBPath(f.Data.Dir.Local), func(file *snapshot.File) error {
-		config = storedconfig.Read(ctx, file)
-		return nil
+	var etcd *storedconfig.Etcd
+	err := snapshot.Peek(ctx, datadir.DBPath(f.Data.Dir.Local), func(file *snapshot.File) (err error) {
+		etcd, err = storedconfig.ReadEtcd(ctx, file, strings.ToLower(cmp.Or(f.Setup.OrDefault().Kubelet.Node, f.Hostname)))
+		return err
 	})
-	if err != nil { // Data.SourceErr reports it
-		return nil
+	if err != nil || etcd == nil { // Data.SourceErr reports the error
+		return
 	}
-	return storedconfig.EtcdImage(config)
+	found.ConfiguredImage = &etcd.Image
+	found.ConfiguredFlags = etcd.Flags
 }

@@ -409,7 +409,7 @@ func (req *Request) oldQuorum(d *noderestore.Decision, inSnapshot []schema.Membe
 
 // bringBack returns the note about old members that are not in the plan, with a line for each step.
 func (req *Request) bringBack(names []string) string {
-	lines := []string{"not in the plan: " + strings.Join(names, ", ") + ". An excluded node must not boot with its old data, unless it rejoins immediately:"}
+	lines := []string{"not in the plan: " + strings.Join(names, ", ") + ". An excluded node must not boot with its old data"}
 	for _, s := range topology.BringBack(names...) {
 		if s.Do == topology.DoRejoin {
 			lines = append(lines, req.rejoin(s.Node))

@@ -42,13 +42,13 @@ func (c *ControlPlane) withQuorum() *decision.Decision {
 		a.Append(c.clearLearners())
 	case c.Verdict.Serving < c.Verdict.Voters:
 		a = c.repair(healthy + ": no restore needed")
-		a.Append(c.bringBack(nonMembers), c.warnOfOldData())
+		a.Append(c.bringBack(nonMembers), c.keepOff())
 	case len(nonMembers) > 0, len(c.offNonMembers()) > 0, len(c.reinstalled()) > 0, len(c.hiddenNonMembers()) > 0:
 		a.Append(c.findOut(c.hiddenNonMembers()), c.bringBack(nonMembers))
 		for _, n := range c.reinstalled() {
 			a.Append(c.joinWithKubeadm(n))
 		}
-		a.Append(c.warnOfOldData())
+		a.Append(c.keepOff())
 	case len(c.staleServers()) > 0:
 		a.Append(c.restartStale())
 	case c.hasProblems() && c.noAPIServer():
@@ -80,14 +80,19 @@ func (c *ControlPlane) allWell() *decision.Decision {
 		a.Say("With two members, the loss of either one stops the cluster: add a third one soon.")
 	}
 
+	state := StateHealthy
+	if c.readinessUnknown() != "" && len(c.readyServers()) == 0 && c.Kubernetes == nil { // no API server is known to serve
+		state = StateUnknown
+	}
+
 	a.Goal = decision.NoChange
 	if n := c.silentAPIServer(); n != nil {
 		a.Append(n.findWhySilent())
 		a.Goal = decision.ByHand
-		return a.In(StateHealthy)
+		return a.In(state)
 	}
 	a.Then(decision.Save)
-	return a.In(StateHealthy)
+	return a.In(state)
 }
 
 // healthyClause counts the members of a cluster with a quorum.
@@ -393,8 +398,16 @@ func (c *ControlPlane) bringBack(nonMembers []*Node) advice {
 		a.Sayf("%s has revision %d, but the serving members only have %d. This can happen after a manual restore.", best.Name, best.Report.Revision(), c.served())
 		a.Append(saveFirst(best))
 	}
-	a.Append(c.rejoin(nonMembers...))
+	a.Append(c.rejoin(runningFirst(nonMembers)...))
 	return a
+}
+
+// runningFirst moves the nodes without a kubelet to the end. A rejoin needs the kubelet, which starts the old etcd. That etcd
+// must not find a running peer with which it has a quorum.
+func runningFirst(nodes []*Node) []*Node {
+	rest := slices.Clone(nodes)
+	running := take(&rest, func(n *Node) bool { return n.Report.Kubelet.Running || n.Report.Data.InUse })
+	return append(running, rest...)
 }
 
 func newest(nodes []*Node) *Node {

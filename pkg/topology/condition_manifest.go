@@ -20,7 +20,7 @@ func (n *Node) findManifest() (a advice) {
 func createManifests(stopped []*Node) (a advice) {
 	for _, n := range stopped {
 		if _, possible := n.Report.newManifest(); possible && n.Report.whyStopped() == manifestUnusable {
-			a.Note("only if " + n.Name + " has no copy of etcd.yaml; the new one has kubeadm's default flags")
+			a.Note("only if " + n.Name + " has no copy of etcd.yaml; the new one has the image and the flags of its last pod, but no other edits")
 			a.On(decision.CreateManifest, n.Name)
 			a.Then(decision.Status)
 		}
@@ -47,12 +47,12 @@ func (r *Report) newManifest() (m nodesetup.Manifest, possible bool) {
 		return m, false
 	}
 
-	image := r.failure().ConfiguredImage
-	if image == nil { // another version could upgrade the data
+	last := r.failure()
+	if last.ConfiguredImage == nil { // another version could upgrade the data
 		return m, false
 	}
 
 	member := d.Members[at]
-	m = nodesetup.Manifest{Member: member.Name, Address: hostOf(member.PeerURLs[0]), DataDir: d.Path, Image: *image}
-	return m, m.PeerURL() == member.PeerURLs[0]
+	m = nodesetup.Manifest{Member: member.Name, Address: hostOf(member.PeerURLs[0]), DataDir: d.Path, Image: *last.ConfiguredImage, Flags: last.ConfiguredFlags}
+	return m, m.PeerURL() == member.PeerURLs[0] && r.Setup.CanCreate(m)
 }

@@ -193,7 +193,7 @@ func (c *ControlPlane) findOut(nodes []*Node) advice {
 	on := c.elsewhere() != "" && !c.quorate() // some of the nodes at whose address nothing answers must be running
 	otherCA := take(&nodes, func(n *Node) bool { return n.State == NoAnswer && n.Report.Health.OtherCA })
 	mute := take(&nodes, func(n *Node) bool { return n.State == NoAnswer || n.State == Hanging })
-	silent := take(&nodes, func(n *Node) bool { return n.State == Unreached && !on })
+	silent := existing(take(&nodes, func(n *Node) bool { return n.State == Unreached && !on }))
 	unasked := take(&nodes, func(n *Node) bool { return n.State == NotAsked })
 	podless := take(&nodes, func(n *Node) bool { return n.podless })
 
@@ -260,7 +260,7 @@ func (c *ControlPlane) unreached() []*Node {
 }
 
 // isLeftOut reports whether a node that does not answer may be one that the last restore left out. Such
-// a node is only powered on to rejoin.
+// a node must not start.
 func (c *ControlPlane) isLeftOut(n *Node) bool {
 	last := c.lastRestored()
 	if last != nil && len(last.LeftOut) == 0 && !c.knowsMembers() { // it may be a member with the only data

@@ -125,7 +125,7 @@ func (c *ControlPlane) unknownNodes() []*Node {
 	return slices.DeleteFunc(existing(c.hiddenNodes(false)), func(n *Node) bool { return n.Report != nil })
 }
 
-// awaitsRejoin reports whether the last restore may have left out a node that is off. It is only powered on to rejoin.
+// awaitsRejoin reports whether the last restore may have left out a node that is off. It must not start.
 func (c *ControlPlane) awaitsRejoin() bool { return slices.ContainsFunc(c.unknownNodes(), c.isLeftOut) }
 
 // checkAllAnswer returns an error if a node has no report, and its hint can be to get that report.

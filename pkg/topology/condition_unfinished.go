@@ -79,7 +79,7 @@ func (c *ControlPlane) unfinished() *decision.Decision {
 		a.Goal = decision.ToResume // resume follows the nodes that are working
 		a.Then(decision.Watch)
 		a.Say(p.sentence(), "Let it finish.")
-		if off := c.votersIn(Unreached); len(off) > 0 {
+		if off := slices.DeleteFunc(c.votersIn(Unreached), c.mustStayOff); len(off) > 0 {
 			a.Sayf("If it waits for %s, power %s on, if %s off.", list(off), plural(len(off), "it", "them"), plural(len(off), "it is", "they are"))
 		}
 	case len(p.damaged) > 0:

@@ -257,6 +257,9 @@ func (c *ControlPlane) findUnhealthy(n *Node) {
 		}
 
 		f := Finding{Kind: NodeUnhealthy, Node: n.Name, Message: n.Name + ": " + p.message, remedy: p.remedy, goal: p.goal}
+		if n.Member == nil && n.State == Foreign && !r.Kubelet.Running { // only the verdict knows the order in which such nodes can start
+			p.steps = nil
+		}
 		if len(p.steps) > 0 && p.steps[0].Do == DoOn {
 			f.Command = p.steps[0].Arg
 			if n.isClient() || p.restarts { // no verdict about a member contains the other steps

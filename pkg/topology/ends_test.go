@@ -284,14 +284,14 @@ func (w *world) obey(t *testing.T, c *topology.ControlPlane) (person bool, wrong
 			}
 			for _, i := range w.named(s.Arg) {
 				old := w.restoredAnswers() && !slices.Contains(w.restored, i) && w.leftOut() <= len(w.fates)/2 // otherwise the others serve the old data anyway
-				if old && w.has(i, "off") && strings.Contains(s.Arg, "power on ") && !strings.Contains(s.Arg, "immediately") {
-					return false, fmt.Sprintf("cp%d is powered on with its old data, and does not rejoin", i+1)
+				if old && w.has(i, "off") && strings.Contains(s.Arg, "power on ") {
+					return false, fmt.Sprintf("cp%d is powered on with its old data", i+1)
 				}
 			}
 			if skip = only && !w.anyGone(s.Arg); !skip {
 				w.note(s.Arg)
 			}
-			if strings.Contains(s.Arg, "power on ") {
+			if starts(s.Arg) {
 				skip = w.anyGone(s.Arg)
 			}
 			continue
@@ -451,11 +451,16 @@ func (w *world) named(text string) (all []int) {
 	return all
 }
 
+// starts reports whether the machines in a note start. If the note provides for a start against its advice, that happens.
+func starts(note string) bool {
+	return strings.Contains(note, "power on ") || strings.Contains(note, " starts anyway")
+}
+
 // note executes a step that has no command.
 func (w *world) note(text string) {
 	for _, i := range w.named(text) {
 		switch {
-		case strings.Contains(text, "power on"):
+		case starts(text):
 			w.cure(i, "behind a firewall") // the user sees that the machine is on, and why it does not answer
 			if w.cure(i, "off") {
 				w.cure(i, "no kubelet", "stopped")

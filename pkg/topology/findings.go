@@ -171,6 +171,13 @@ func (c *ControlPlane) findUnmounted(n *Node) bool {
 // findSilent finds a node without a report: it does not answer, or was not asked.
 func (c *ControlPlane) findSilent(n *Node) bool {
 	switch {
+	case (n.State == Unreached || n.podless) && c.mustStayOff(n):
+		c.addFor(n, Finding{
+			Kind:    NodeUnreachable,
+			Message: fmt.Sprintf("%s does not answer: %s", n.Name, n.why()),
+			Resolve: "it must not start with its old data" + c.orWithout("; ", n),
+			Blocks:  true,
+		})
 	case n.State == Unreached:
 		c.addFor(n, Finding{
 			Kind:    NodeUnreachable,

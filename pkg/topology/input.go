@@ -64,6 +64,8 @@ type Run struct {
 	Step      string `json:"step,omitempty"`     // the current step
 	Error     string `json:"error,omitempty"`    // why the run cannot be read
 	Rejoin    bool   `json:"-"`                  // it replaces one member, and restores no snapshot
+
+	Members []string `json:"-"` // names of the members that a restore creates; nil for other runs, and if they are not known
 }
 
 // noun returns the word with which a sentence about the run begins.

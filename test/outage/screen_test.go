@@ -32,7 +32,7 @@ var (
 	isCondition = regexp.MustCompile(`(?i)^# (only|if|unless|otherwise|when)\b`)
 	needsAlone  = regexp.MustCompile(`no members apart from .* add their hosts`)
 	needsGone   = regexp.MustCompile(`(?i)\b(gone|destroyed|stays? off)\b`)
-	saysOn      = regexp.MustCompile(`(?i)\bpower on\b|\bstart the machine`)
+	saysOn      = regexp.MustCompile(`(?i)\bpower on\b|\bstart the machine|\bstarts anyway\b`) // the user also tries the start that the advice forbids
 	saysOff     = regexp.MustCompile(`(?i)\bpower ?off\b`)
 	saysHurry   = regexp.MustCompile(`(?i)^# .*\bimmediately:`)
 	saysStart   = regexp.MustCompile(`(?i)\bstart etcd\b`)

@@ -125,7 +125,7 @@ func (u *user) follow(steps []command, before string) {
 			}
 			continue
 		}
-		conditional := isCondition.MatchString(string(line))
+		conditional := isCondition.MatchString(string(line)) && !saysHurry.MatchString(string(line))
 		asksAgain := line.verb() == "recover" || line.verb() == "status"
 		if asksAgain && u.addHosts(line) {
 			return

@@ -211,6 +211,9 @@ func Unfinished(runs []Run) (all []topology.Run) {
 			run.Decision = r.DecisionID
 			run.Rejoin = r.IsA(noderejoin.Kind)
 		}
+		if r.Plan != nil && r.IsA(noderestore.Kind) {
+			run.Members = r.Members
+		}
 		all = append(all, run)
 	}
 	return all

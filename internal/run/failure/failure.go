@@ -35,7 +35,9 @@ type Facts struct {
 
 	MissingImage string `json:"missingImage,omitempty"` // etcd's image, if it is not on the node
 
-	ConfiguredImage *nodesetup.Image `json:"configuredImage,omitempty"` // from kubeadm-config in the data; only if etcd has no manifest
+	// If etcd has no manifest: the settings of its mirror pod in the data. They are absent unless that image has the data's version.
+	ConfiguredImage *nodesetup.Image  `json:"configuredImage,omitempty"`
+	ConfiguredFlags map[string]string `json:"configuredFlags,omitempty"`
 }
 
 // Unit is the state of a systemd unit.

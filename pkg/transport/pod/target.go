@@ -135,12 +135,13 @@ func (c *Cluster) target(ctx context.Context, name string, node *corev1.Node, al
 }
 
 // checkKubeletReports returns an error for a node whose kubelet no longer reports its state. A node that
-// reports that it is not ready may still be able to run the pod.
+// reports that it is not ready may still be able to run the pod. The hint does not start the kubelet, because the node may
+// have the data from before a restore.
 func checkKubeletReports(node *corev1.Node) error {
 	for _, condition := range node.Status.Conditions {
 		if condition.Type == corev1.NodeReady && condition.Status == corev1.ConditionUnknown {
 			return hint.New(fmt.Errorf("%w: the kubelet of %s does not answer: %s", ErrNotStarted, node.Name, condition.Message),
-				"start it: systemctl start kubelet; or connect to all nodes over ssh: --ssh root@%s", node.Name)
+				"connect to all nodes over ssh, which needs no kubelet: --ssh root@%s", node.Name)
 		}
 	}
 	return nil

@@ -50,7 +50,7 @@ func TestTargets(t *testing.T) {
 	if first := targets[0]; first.Err != nil || first.Name != "cp1" || first.Image != "registry.k8s.io/kube-proxy:v1.37.2" {
 		t.Errorf("%+v", first)
 	}
-	if err := targets[1].Err; !errors.Is(err, ErrNotStarted) || !strings.Contains(err.Error(), "stopped posting") || !strings.Contains(hint.Of(err), "systemctl start kubelet") {
+	if err := targets[1].Err; !errors.Is(err, ErrNotStarted) || !strings.Contains(err.Error(), "stopped posting") || !strings.Contains(hint.Of(err), "--ssh root@") {
 		t.Errorf("cp2: %v", err)
 	}
 	if err := targets[2].Err; !errors.Is(err, ErrImage) || !strings.Contains(hint.Of(err), "--helper-image") {

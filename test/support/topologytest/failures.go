@@ -75,7 +75,10 @@ func failures() map[string]func(*topology.Report) {
 		},
 		"with kubeadm's certificates": func(r *topology.Report) {
 			r.Certificates = append(r.Certificates, topology.Certificate{Name: "etcd-peer", File: pki + "peer.crt", State: "good"})
-			r.Failure = &failure.Facts{ConfiguredImage: &nodesetup.Image{Repository: "mirror.example", Tag: "3.7.3-0"}}
+			r.Failure = &failure.Facts{
+				ConfiguredImage: &nodesetup.Image{Repository: "mirror.example", Tag: "3.7.3-0"},
+				ConfiguredFlags: map[string]string{"cert-file": pki + "server.crt", "force-new-cluster": "true", "quota-backend-bytes": "8589934592"},
+			}
 		},
 		"without its kubelet's files": func(r *topology.Report) { // /etc/kubernetes was emptied
 			withoutKubelet(failure.Facts{Kubelet: &restarting, Missing: []string{"/etc/kubernetes/kubelet.conf"}})(r)

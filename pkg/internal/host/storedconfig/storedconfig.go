@@ -1,16 +1,13 @@
-// Package storedconfig reads kubeadm's configuration from etcd's data, without an API server.
+// Package storedconfig reads kubeadm's configuration and etcd's mirror pods from etcd's data, without an API server.
 package storedconfig
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/nodesetup"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/kube/yamledit"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
@@ -39,17 +36,4 @@ func Read(ctx context.Context, f *snapshot.File) (config []byte) {
 		return errFound
 	})
 	return config
-}
-
-// EtcdImage returns the image that a ClusterConfiguration specifies for etcd, or nil if the configuration is not valid.
-func EtcdImage(config []byte) *nodesetup.Image {
-	doc, err := yamledit.Parse(config)
-	if err != nil || len(config) == 0 {
-		return nil
-	}
-
-	shared, _ := doc.Root().Get("imageRepository").Text() // "" if it is not set, as for the other fields
-	own, _ := doc.Root().Get("etcd", "local", "imageRepository").Text()
-	tag, _ := doc.Root().Get("etcd", "local", "imageTag").Text()
-	return &nodesetup.Image{Repository: cmp.Or(own, shared), Tag: tag}
 }

@@ -16,7 +16,7 @@ func (r clusterResult) bringBack(p *page.Page) {
 	if len(r.Excluded) == 0 {
 		return
 	}
-	p.Section("Excluded: %s. An excluded node must not boot with its old data, unless it rejoins immediately", english.List(r.Excluded))
+	p.Section("Excluded: %s. An excluded node must not boot with its old data.", english.List(r.Excluded))
 	if r.Downgrade != "" {
 		p.Line("It may still have the upgraded manifests. First restore the manifests for Kubernetes %s from its %s.", r.Downgrade, nodesetup.UpgradeDir)
 	}

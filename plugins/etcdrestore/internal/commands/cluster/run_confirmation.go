@@ -108,7 +108,7 @@ func (r clusterPlanReport) warnings() []string {
 		all = append(all, "the restore excludes "+english.List(plan.Excluded))
 	}
 	if gone := plan.Decision.Destroyed; len(gone) > 0 {
-		all = append(all, "you have confirmed that "+english.List(gone)+" will never start with the old data: power a machine on only to rejoin, one at a time")
+		all = append(all, "you have confirmed that "+english.List(gone)+" will never start with the old data: reinstall or replace each machine")
 	}
 
 	for _, w := range checkWarnings(plan) {

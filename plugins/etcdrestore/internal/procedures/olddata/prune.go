@@ -32,6 +32,11 @@ func Prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeap
 		}
 	}
 
+	nodes, err := withoutAbandoned(ctx, f)
+	if err != nil {
+		return nil, err
+	}
+
 	answers, errs := nodeapi.All(ctx, f.All, func(c nodeapi.Client, ctx context.Context) (nodeapi.Pruned, error) { return c.Prune(ctx, r) })
 
 	all := &nodeapi.Pruned{DryRun: !r.Yes, Items: []nodeapi.PruneItem{}}
@@ -52,7 +57,7 @@ func Prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeap
 		}
 	}
 
-	failed = append(failed, unreached(f.Nodes)...)
+	failed = append(failed, unreached(nodes)...)
 	if !slices.Contains(errs, nil) {
 		if err := errors.Join(failed...); err != nil { // a node that has failed may know the run
 			return nil, err
@@ -63,6 +68,26 @@ func Prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeap
 		return nil, errors.Join(failed...)
 	}
 	return all, errors.Join(failed...)
+}
+
+// withoutAbandoned returns the nodes of f, except those that are off and no longer belong to the cluster. These must not
+// start, so their files cannot be removed.
+func withoutAbandoned(ctx context.Context, f *fleet.Fleet) (*fleet.Nodes, error) {
+	if len(f.Failed) == 0 {
+		return f.Nodes, nil
+	}
+	plane, err := f.Survey(ctx, fleet.SurveyRequest{OnlyShown: true})
+	if err != nil {
+		return nil, err
+	}
+
+	abandoned := plane.AbandonedHosts()
+	for _, host := range abandoned {
+		f.Say("%s is skipped: it is off, is not a member, and must not start with its old data", host)
+	}
+	rest := *f.Nodes
+	rest.Failed = slices.DeleteFunc(slices.Clone(f.Failed), func(n fleet.Unreached) bool { return slices.Contains(abandoned, n.Name) })
+	return &rest, nil
 }
 
 // unreached returns the errors of the nodes without a connection.
