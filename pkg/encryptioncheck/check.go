@@ -26,7 +26,6 @@ var (
 // Options control which values are checked.
 type Options struct {
 	Prefix   string // --etcd-prefix of the API server; "": determined from the keys
-	All      bool   // decrypt all values, not only samples
 	Progress keyspace.Progress
 }
 
@@ -37,9 +36,10 @@ type Result struct {
 	Elsewhere string // an object's key outside of Prefix, which the API server does not read; "": none
 }
 
-// Check determines whether an API server with the configuration c can read the current values of a database.
+// Check determines whether an API server with the configuration c can read the current values of a database. It
+// decrypts all of them, because keys with the same name can differ.
 func Check(ctx context.Context, view *keyspace.View, c *encryption.Config, o Options) (*Result, error) {
-	s := newSurvey(c, o.All)
+	s := newSurvey(c)
 	prefix, elsewhere, err := walk(ctx, view, o, s.add)
 	if err != nil {
 		return nil, err
@@ -135,13 +135,12 @@ type Group struct {
 	Resource string            // "secrets", "deployments.apps"
 	Stored   encryption.Stored // zero: not encrypted
 	Values   int               // number of values
-	Tried    int               // how many of them were decrypted
-	Failed   int               // how many of those could not be read
+	Failed   int               // how many of them could not be read
 	Err      error             // why the first of them failed
 	Key      string            // the etcd key of the first that failed
 }
 
-// Readable reports whether all values that were tried could be read.
+// Readable reports whether all values could be read.
 func (g Group) Readable() bool { return g.Err == nil }
 
 // Unknown reports whether only a KMS plugin could determine if the values are readable.
@@ -153,7 +152,6 @@ func (g Group) Encrypted() bool { return g.Stored != encryption.Stored{} }
 // survey counts values by resource and key. It does not store them.
 type survey struct {
 	config *encryption.Config
-	all    bool
 	groups map[groupKey]*Group
 }
 
@@ -162,8 +160,8 @@ type groupKey struct {
 	stored   encryption.Stored
 }
 
-func newSurvey(c *encryption.Config, all bool) *survey {
-	return &survey{config: c, all: all, groups: map[groupKey]*Group{}}
+func newSurvey(c *encryption.Config) *survey {
+	return &survey{config: c, groups: map[groupKey]*Group{}}
 }
 
 // maxGroups limits the memory for groups, because a manipulated snapshot could have any number of them. Further groups
@@ -173,15 +171,12 @@ const maxGroups = 10_000
 // others is the resource under which all further values are counted.
 const others = "(others)"
 
-// add counts a value and tries to decrypt it. Without s.all, it tries only the first, second, fourth, eighth
-// value of a group, and so on.
+// add counts a value and tries to decrypt it.
 func (s *survey) add(resource string, etcdKey, value []byte) {
 	stored, _ := encryption.Parse(value)
 	g := s.group(groupKey{resource, stored})
 	g.Values++
-	if s.all || bits.OnesCount(uint(g.Values)) == 1 {
-		g.try(s.config, resource, etcdKey, value)
-	}
+	g.try(s.config, resource, etcdKey, value)
 }
 
 func (s *survey) group(key groupKey) *Group {
@@ -198,7 +193,6 @@ func (s *survey) group(key groupKey) *Group {
 }
 
 func (g *Group) try(c *encryption.Config, resource string, etcdKey, value []byte) {
-	g.Tried++
 	plain, err := c.Decrypt(resource, etcdKey, value)
 	if err == nil && g.Encrypted() && !kubeobject.IsObject(plain) {
 		err = fmt.Errorf("%w: %s: %w", encryption.ErrUnreadable, g.Stored, ErrNonsense)
@@ -226,8 +220,8 @@ func (s *survey) result() []Group {
 	return list
 }
 
-// Samples contains the values that Check would decrypt. With them, the check can run on a machine that has
-// the keys, but not the database.
+// Samples contains some values of each resource and key, from the newest to the oldest. With them, a machine that has the
+// keys but not the database can find most missing keys early. Only Check shows that no key is missing.
 type Samples struct {
 	Prefix string   `json:"prefix"` // --etcd-prefix; all keys are below it
 	Values []Sample `json:"values"`
@@ -246,6 +240,7 @@ type Sample struct {
 const (
 	usualSamples = 150_000
 	maxSamples   = 500_000 // no further samples are taken
+	maxOldest    = 20_000  // the oldest value of a group up to this size is a sample, too
 )
 
 func (s Sample) size() int { return len(s.Key) + len(s.Value) }
@@ -254,7 +249,19 @@ func (s Sample) size() int { return len(s.Key) + len(s.Value) }
 func Take(ctx context.Context, view *keyspace.View) (*Samples, error) {
 	s := sampler{groups: map[groupKey]*sampledGroup{}}
 	prefix, _, err := walk(ctx, view, Options{}, s.add)
+	s.addOldest()
 	return &Samples{Prefix: prefix, Values: s.values}, err
+}
+
+// addOldest adds the oldest value of each group. If a key was replaced under its name, the oldest values need the old key.
+func (s *sampler) addOldest() {
+	for _, g := range s.order {
+		known := slices.ContainsFunc(s.values, func(v Sample) bool { return bytes.Equal(v.Key, g.oldest.Key) })
+		if g.oldest.Key != nil && !known && s.size+g.oldest.size() <= maxSamples {
+			s.values = append(s.values, g.oldest)
+			s.size += g.oldest.size()
+		}
+	}
 }
 
 // sampler chooses the samples.
@@ -262,13 +269,15 @@ type sampler struct {
 	values []Sample
 	size   int // of values, in bytes
 	groups map[groupKey]*sampledGroup
+	order  []*sampledGroup // the groups by their newest values
 }
 
 type sampledGroup struct {
 	seen    int // number of values
 	sampled bool
-	first   int  // index of its first sample
-	shrinks bool // that sample has exceeded usualSamples, so each smaller value replaces it
+	first   int    // index of its first sample
+	shrinks bool   // that sample has exceeded usualSamples, so each smaller value replaces it
+	oldest  Sample // the oldest encrypted value up to maxOldest so far; zero: none
 }
 
 func (s *sampler) add(resource string, key, value []byte) {
@@ -280,6 +289,7 @@ func (s *sampler) add(resource string, key, value []byte) {
 		}
 		g = &sampledGroup{}
 		s.groups[groupKey{resource, stored}] = g
+		s.order = append(s.order, g)
 	}
 
 	g.seen++
@@ -288,6 +298,10 @@ func (s *sampler) add(resource string, key, value []byte) {
 	}
 
 	size := len(key) + len(value)
+	if encrypted && size <= maxOldest { // walk begins with the newest value
+		g.oldest = Sample{resource, append(g.oldest.Key[:0], key...), append(g.oldest.Value[:0], value...)}
+	}
+
 	at := len(s.values)
 	switch {
 	case g.shrinks && size < s.values[g.first].size():
@@ -309,7 +323,7 @@ func (s *sampler) add(resource string, key, value []byte) {
 
 // Try checks samples as Check checks a database.
 func (s *Samples) Try(c *encryption.Config) *Result {
-	tried := newSurvey(c, true)
+	tried := newSurvey(c)
 	for _, v := range s.Values {
 		tried.add(v.Resource, v.Key, v.Value)
 	}

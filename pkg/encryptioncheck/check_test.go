@@ -27,38 +27,34 @@ func TestSurvey(t *testing.T) {
 	t.Parallel()
 	now, was := encryptiontest.NewKey("now", 32), encryptiontest.NewKey("was", 32)
 	c := config(t, encryptiontest.Config("secrets", encryptiontest.Provider("aesgcm", now), "identity: {}"))
-	for _, all := range []bool{false, true} {
-		s := newSurvey(c, all)
-		for i := range 100 {
-			at := fmt.Appendf(nil, "/registry/secrets/default/%d", i)
-			s.add("configmaps", at, []byte(anObject))
-			if i == 97 { // only found if all values are tried
-				at = append(at, "moved"...)
-			}
-			s.add("secrets", at, encryptiontest.Encrypt(t, "aesgcm", now, fmt.Sprintf("/registry/secrets/default/%d", i), []byte(anObject)))
-			if i%10 == 0 {
-				s.add("secrets", at, encryptiontest.Encrypt(t, "aesgcm", was, string(at), []byte(anObject)))
-			}
+	s := newSurvey(c)
+	for i := range 100 {
+		at := fmt.Appendf(nil, "/registry/secrets/default/%d", i)
+		s.add("configmaps", at, []byte(anObject))
+		if i == 97 { // only found if all values are tried
+			at = append(at, "moved"...)
 		}
-		groups := s.result()
-		if len(groups) != 3 {
-			t.Fatalf("%+v", groups)
+		s.add("secrets", at, encryptiontest.Encrypt(t, "aesgcm", now, fmt.Sprintf("/registry/secrets/default/%d", i), []byte(anObject)))
+		if i%10 == 0 {
+			s.add("secrets", at, encryptiontest.Encrypt(t, "aesgcm", was, string(at), []byte(anObject)))
 		}
-		plain, current, old := groups[0], groups[1], groups[2]
-		if plain.Resource != "configmaps" || plain.Values != 100 || !plain.Readable() || plain.Stored != (encryption.Stored{}) {
-			t.Errorf("%+v", plain)
-		}
-		if old.Values != 10 || old.Failed != old.Tried || !errors.Is(old.Err, encryption.ErrNoKey) || old.Key != "/registry/secrets/default/0" {
-			t.Errorf("%+v", old)
-		}
-		switch {
-		case current.Values != 100 || current.Stored != encryption.Stored{Provider: "aesgcm", Version: "v1", Key: "now"}:
-			t.Errorf("%+v", current)
-		case !all && (current.Tried != 7 || !current.Readable()): // 1, 2, 4 … 64
-			t.Errorf("%+v", current)
-		case all && (current.Tried != 100 || current.Failed != 1 || !errors.Is(current.Err, encryption.ErrWrongKey) || current.Key != "/registry/secrets/default/97moved"):
-			t.Errorf("%+v", current)
-		}
+	}
+	groups := s.result()
+	if len(groups) != 3 {
+		t.Fatalf("%+v", groups)
+	}
+	plain, current, old := groups[0], groups[1], groups[2]
+	if plain.Resource != "configmaps" || plain.Values != 100 || !plain.Readable() || plain.Stored != (encryption.Stored{}) {
+		t.Errorf("%+v", plain)
+	}
+	if old.Values != 10 || old.Failed != old.Values || !errors.Is(old.Err, encryption.ErrNoKey) || old.Key != "/registry/secrets/default/0" {
+		t.Errorf("%+v", old)
+	}
+	switch {
+	case current.Values != 100 || current.Stored != encryption.Stored{Provider: "aesgcm", Version: "v1", Key: "now"}:
+		t.Errorf("%+v", current)
+	case current.Failed != 1 || !errors.Is(current.Err, encryption.ErrWrongKey) || current.Key != "/registry/secrets/default/97moved":
+		t.Errorf("%+v", current)
 	}
 }
 
@@ -71,7 +67,7 @@ func TestNonsense(t *testing.T) {
 	opened := 0
 	for i := range 1000 {
 		value := encryptiontest.Encrypt(t, "aescbc", key, at, fmt.Append([]byte(anObject), i))
-		s := newSurvey(c, true)
+		s := newSurvey(c)
 		s.add("secrets", []byte(at), value)
 		if g := s.result()[0]; !errors.Is(g.Err, encryption.ErrWrongKey) {
 			t.Fatalf("%+v", g)
@@ -87,7 +83,7 @@ func TestNonsense(t *testing.T) {
 
 func TestSurveyIsBounded(t *testing.T) {
 	t.Parallel()
-	s := newSurvey(encryption.None(), false)
+	s := newSurvey(encryption.None())
 	for i := range 3 * maxGroups {
 		s.add(fmt.Sprint("resource", i), nil, []byte(anObject))
 	}

@@ -2,6 +2,5 @@
 // database, before the API server has to.
 //
 // Each value begins with the name of its encryption key, unencrypted. Usually only a few keys are in use.
-// The package counts the values by resource and key in one pass, and decrypts some values for each key, or
-// all.
+// The package counts the values by resource and key in one pass, and decrypts each of them.
 package encryptioncheck

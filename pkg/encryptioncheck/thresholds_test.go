@@ -2,6 +2,7 @@ package encryptioncheck
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
+	"github.com/etcd-restore/etcd-restore/test/support/encryptiontest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
@@ -49,5 +51,38 @@ func TestSamplesOfLargeValues(t *testing.T) {
 		if !older || !newer || len(all) > min(maxSamples, usualSamples+slices.Min(tc.older)+slices.Min(tc.newer)) {
 			t.Errorf("%s: %d bytes, with the older key: %t, with the newer key: %t", name, len(all), older, newer)
 		}
+	}
+}
+
+// TestOldValuesWithAnotherKey checks the samples and the database, after a key was replaced under its name.
+func TestOldValuesWithAnotherKey(t *testing.T) {
+	t.Parallel()
+	key := encryptiontest.NewKey("k", 32)
+	var values []fixture.Value
+	for i := range 30 {
+		at, with := fmt.Sprint("/registry/secrets/shop/", i), key
+		if i < 10 {
+			with = key.Other()
+		}
+		values = append(values, fixture.Value{Key: at, Value: encryptiontest.Encrypt(t, "secretbox", with, at, []byte(anObject))})
+	}
+	path := filepath.Join(t.TempDir(), "snapshot.db")
+	kit.Must(t, fixture.Write(path, fixture.Options{Bytes: 100_000, Also: values}))
+	f, err := snapshot.Open(path)
+	kit.Must(t, err)
+	defer f.Close()
+	view, err := f.Keyspace()
+	kit.Must(t, err)
+
+	c := config(t, encryptiontest.Config("secrets", encryptiontest.Provider("secretbox", key), "identity: {}"))
+	result, err := Check(t.Context(), view, c, Options{})
+	kit.Must(t, err)
+	if !slices.ContainsFunc(result.Groups, func(g Group) bool { return g.Failed == 10 }) {
+		t.Errorf("the database: %+v", result.Groups)
+	}
+	samples, err := Take(t.Context(), view)
+	kit.Must(t, err)
+	if err := samples.Try(c).Err(); !errors.Is(err, ErrUnreadable) {
+		t.Errorf("the samples: %v", err)
 	}
 }

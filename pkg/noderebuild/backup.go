@@ -178,7 +178,7 @@ func decryptAll(ctx context.Context, f *snapshot.File, keys *encryption.Config) 
 		return 0, err
 	}
 
-	result, err := encryptioncheck.Check(ctx, view, keys, encryptioncheck.Options{All: true})
+	result, err := encryptioncheck.Check(ctx, view, keys, encryptioncheck.Options{})
 	if err != nil {
 		return 0, f.Explain(err)
 	}

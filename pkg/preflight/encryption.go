@@ -46,8 +46,8 @@ func (s *subject) encryptionConfig(ctx context.Context) []Finding {
 	return nil
 }
 
-// encryption checks that the configuration has the keys for the values in the snapshot. To be fast, it
-// decrypts only a few values of each resource and key. check-encryption --all decrypts all of them.
+// encryption checks that the configuration has the keys for the values in the snapshot. Before the upload, it can
+// only decrypt the samples in the excerpt. It runs again with all values before the restore stops anything.
 func (s *subject) encryption(ctx context.Context) []Finding {
 	c, err := s.excerpted(ctx)
 	if err != nil {

@@ -37,8 +37,7 @@ func NewCmdCheckEncryption(streams cli.Streams, opts *cli.Options) *cobra.Comman
 provider and key, and why any of them cannot be read. Nothing is changed, and no
 key is printed.
 
-By default, it decrypts a sample for each resource and key: the first, second,
-fourth, eighth value and so on. KMS-encrypted values are only listed.
+It decrypts every value. KMS-encrypted values are only listed.
 
 The exit code is 4 if a value cannot be read, and 1 if the result depends on a
 KMS plugin.`,
@@ -49,8 +48,8 @@ KMS plugin.`,
   kubectl etcd-restore check-encryption snapshot.db \
     --encryption-provider-config encryption.yaml
 
-  # Check every value, in a script
-  kubectl etcd-restore check-encryption snapshot.db --all -o json \
+  # In a script
+  kubectl etcd-restore check-encryption snapshot.db -o json \
     --encryption-provider-config encryption.yaml`,
 		Args: command.OneFile,
 		RunE: func(cmd *cobra.Command, args []string) error { return o.Run(cmd.Context(), args[0]) },
@@ -66,7 +65,6 @@ type CheckEncryptionOptions struct {
 	Config string
 	Prefix string
 	RootFS string
-	All    bool
 
 	streams cli.Streams
 }
@@ -76,7 +74,7 @@ func (o *CheckEncryptionOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.Config, cli.ProviderConfigFlag, "", "`FILE` with the kube-apiserver's encryption keys (default: from this node's manifest)")
 	fs.StringVar(&o.Prefix, "etcd-prefix", "", "`PREFIX` of the kube-apiserver's keys in etcd (default: as on this node, or detected)")
 	command.DirectoryVar(fs, &o.RootFS, "rootfs", "`DIR` where the node's root file system is mounted, if not at /")
-	fs.BoolVar(&o.All, "all", false, "decrypt every value")
+	fs.Bool("all", false, "has no effect: every value is decrypted")
 }
 
 // Run checks the snapshot and prints the result.
@@ -119,7 +117,7 @@ func (o *CheckEncryptionOptions) check(ctx context.Context, path string, source 
 		}
 	}
 
-	result, err := encryptioncheck.Check(ctx, view, source.config, encryptioncheck.Options{Prefix: source.prefix, All: o.All, Progress: reporter})
+	result, err := encryptioncheck.Check(ctx, view, source.config, encryptioncheck.Options{Prefix: source.prefix, Progress: reporter})
 	if err != nil {
 		return nil, f.Explain(err)
 	}
@@ -190,7 +188,7 @@ type encryptionGroup struct {
 	Key      string `json:"key,omitempty"` // name of the key, or of the KMS plugin
 	KeyID    string `json:"keyID,omitempty"`
 	Values   int    `json:"values"`
-	Tried    int    `json:"tried"`
+	Tried    int    `json:"tried"` // always equals values
 	Failed   int    `json:"failed"`
 	Readable string `json:"readable"` // yes, no, unknown
 	Reason   string `json:"reason,omitempty"`
@@ -203,7 +201,7 @@ func newEncryptionReport(snapshot, config string, result *encryptioncheck.Result
 	for _, g := range result.Groups {
 		r.Groups = append(r.Groups, encryptionGroup{
 			Resource: g.Resource, Provider: g.Stored.Provider, Version: g.Stored.Version, Key: g.Stored.Key, KeyID: g.Stored.KeyID,
-			Values: g.Values, Tried: g.Tried, Failed: g.Failed,
+			Values: g.Values, Tried: g.Values, Failed: g.Failed,
 			Readable: readable(g.Err), Reason: reasonWords(g.Err), First: jsonName(g.Key), Error: jsonfield.Error(g.Err),
 		})
 	}
@@ -265,7 +263,7 @@ func (r encryptionReport) Words() string {
 
 	for _, g := range r.Groups {
 		if g.Failed > 0 && g.Readable == "no" {
-			p.Fold("  ", "    ", g.Resource+": "+page.Count(g.Failed, "value")+" of "+strconv.Itoa(g.Tried)+" failed, first "+escapedName(g.First))
+			p.Fold("  ", "    ", g.Resource+": "+page.Count(g.Failed, "value")+" of "+strconv.Itoa(g.Values)+" failed, first "+escapedName(g.First))
 		}
 	}
 
