@@ -106,11 +106,10 @@ func (c comparison) onlyIn(op Op, state State, e kubeobject.Entry) (*Change, err
 	return change, nil
 }
 
-// both returns the change for an object that exists in both states, or nil if it does not differ.
+// both returns the change for an object that exists in both states, or nil if it does not differ. Equal revisions do not
+// show that, because revisions repeat after a restore without a revision bump.
 func (c comparison) both(a, b kubeobject.Entry) (*Change, error) {
-	sameSize := a.Size == b.Size || a.Size == 0 || b.Size == 0
-	unchanged := a.Mod == b.Mod && a.Create == b.Create && sameSize
-	if unchanged || !c.wants(a.Path) || isRoutine(a.Key) {
+	if !c.wants(a.Path) || isRoutine(a.Key) {
 		return nil, nil
 	}
 

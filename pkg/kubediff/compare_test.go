@@ -16,10 +16,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 )
 
-// memory is a State in memory. It counts the values that are read.
+// memory is a State in memory.
 type memory struct {
 	records map[string]record
-	read    *int
 }
 
 type record struct {
@@ -27,7 +26,7 @@ type record struct {
 	value       string
 }
 
-func newMemory() memory { return memory{map[string]record{}, new(int)} }
+func newMemory() memory { return memory{map[string]record{}} }
 
 func (m memory) All() iter.Seq[kubeobject.Entry] {
 	layout := kubeobject.NewLayout("/registry")
@@ -42,7 +41,6 @@ func (m memory) All() iter.Seq[kubeobject.Entry] {
 }
 
 func (m memory) Value(e kubeobject.Entry, visit func([]byte) error) error {
-	*m.read++
 	return visit([]byte(m.records[e.Key].value))
 }
 
@@ -73,12 +71,11 @@ func TestCompare(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		a, b := newMemory(), newMemory()
 		var want []string
-		same := 0
 		for i := range 40 {
 			key := fmt.Sprintf("/registry/configmaps/default/%02d", i)
 			was := record{int64(i), int64(i), configMap(key, i)}
 			now := record{int64(i), int64(100 + i), configMap(key, i+1)}
-			switch rng.IntN(6) {
+			switch rng.IntN(7) {
 			case 0:
 				a.records[key] = was
 				want = append(want, "restore "+key+" false 0")
@@ -95,16 +92,16 @@ func TestCompare(t *testing.T) {
 				now.create = now.mod
 				a.records[key], b.records[key] = was, now
 				want = append(want, "change "+key+" false 1")
+			case 5: // another history has written another value at the same revision
+				now.mod = was.mod
+				a.records[key], b.records[key] = was, now
+				want = append(want, "change "+key+" false 1")
 			default:
 				a.records[key], b.records[key] = was, was
-				same++
 			}
 		}
 		if diff := cmp.Diff(want, changes(t, a, b, Options{Fields: true})); diff != "" {
 			t.Errorf("seed %d: %s", seed, diff)
-		}
-		if most := 40 - same; *a.read > most {
-			t.Errorf("seed %d: %d values were read, at most %d are necessary", seed, *a.read, most)
 		}
 		if got := changes(t, a, a, Options{}); got != nil {
 			t.Errorf("seed %d: it differs from itself: %v", seed, got)

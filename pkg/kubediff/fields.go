@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -273,3 +274,14 @@ func isLoadBalancer(o *unstructured.Unstructured) bool {
 
 // leaderAnnotation marks an object that older controllers use instead of a Lease.
 const leaderAnnotation = "control-plane.alpha.kubernetes.io/leader"
+
+// SameWrite reports whether an API server has served a stored object, if both have the same revision. The API server
+// converts an object and adds newer defaults when it reads it. Only the managed fields distinguish that from another write.
+func SameWrite(stored, served *unstructured.Unstructured) bool {
+	managed := stored.GetManagedFields()
+	sameManagers := len(managed) > 0 && equality.Semantic.DeepEqual(managed, served.GetManagedFields())
+	if stored.GetAPIVersion() != served.GetAPIVersion() {
+		return sameManagers
+	}
+	return !slices.ContainsFunc(Fields(stored, served, true), func(f Field) bool { return f.Will != "" || !sameManagers })
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -14,9 +15,11 @@ import (
 type Listed struct {
 	Layout  *kubeobject.Layout
 	Decoder kubeobject.Decoder
-	Get     func(key string) ([]byte, error) // returns the value at the revision at which the keys were listed
+	// Values calls visit with the index and the value of each key, at the revision at which the keys were listed.
+	Values func(keys []string, visit func(i int, value []byte)) error
 
 	entries []kubeobject.Entry
+	ahead   map[string][]byte // the values that were read last, by key
 }
 
 // Add adds a key. Keys must be added in order.
@@ -29,11 +32,26 @@ func (l *Listed) All() iter.Seq[kubeobject.Entry] { return slices.Values(l.entri
 
 // Value implements [State].
 func (l *Listed) Value(e kubeobject.Entry, visit func([]byte) error) error {
-	value, err := l.Get(e.Key)
-	if err != nil {
-		return fmt.Errorf("%s: %w", e.Key, err)
+	if _, read := l.ahead[e.Key]; !read {
+		if err := l.readFrom(e.Key); err != nil {
+			return fmt.Errorf("%s: %w", e.Key, err)
+		}
 	}
-	return visit(value)
+	return visit(l.ahead[e.Key])
+}
+
+// readAhead is the number of values that are read together. A comparison needs them in the order of their keys.
+const readAhead = 64
+
+// readFrom reads the value of a key, and those of the next keys.
+func (l *Listed) readFrom(key string) error {
+	first, _ := slices.BinarySearchFunc(l.entries, key, func(e kubeobject.Entry, key string) int { return strings.Compare(e.Key, key) })
+	var keys []string
+	for _, e := range l.entries[first:min(first+readAhead, len(l.entries))] {
+		keys = append(keys, e.Key)
+	}
+	l.ahead = map[string][]byte{}
+	return l.Values(keys, func(i int, value []byte) { l.ahead[keys[i]] = value })
 }
 
 // Object implements [State].

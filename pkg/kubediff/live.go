@@ -55,13 +55,19 @@ func (l Live) Compare(ctx context.Context, snapshot *kubeobject.Index, names *ku
 			changes, err = c.compare(ctx)
 		}
 		switch {
-		case isAnswer(err), errors.Is(err, errNotServed):
+		case isAnswer(err):
+			skipped = append(skipped, unlistedError{fmt.Errorf("%s: %w", r, err)})
+			continue
+		case errors.Is(err, errNotServed):
 			skipped = append(skipped, fmt.Errorf("%s: %w", r, err))
 			continue
 		case err != nil:
 			return skipped, fmt.Errorf("%s: %w", r, err)
 		}
 
+		if c.unread > 0 {
+			skipped = append(skipped, fmt.Errorf("the content of %s whose revision is unchanged (%d): %w", r, c.unread, c.unreadErr))
+		}
 		for _, change := range changes {
 			if err := visit(change); err != nil {
 				return skipped, err
@@ -70,6 +76,13 @@ func (l Live) Compare(ctx context.Context, snapshot *kubeobject.Index, names *ku
 	}
 	return skipped, nil
 }
+
+// ErrUnlisted matches the reasons in the result of [Live.Compare] for which the API server has refused a list.
+var ErrUnlisted = errors.New("the API server has not listed all resources")
+
+type unlistedError struct{ error }
+
+func (e unlistedError) Unwrap() []error { return []error{e.error, ErrUnlisted} }
 
 // isAnswer reports whether err is an answer of the API server about one resource. For example, listing it
 // may be forbidden, or the webhook that converts its objects may be down.

@@ -142,7 +142,7 @@ func TestLive(t *testing.T) {
 			m{"kind": "APIService", "apiVersion": "apiregistration.k8s.io/v1", "metadata": m{"name": "a"}, "spec": m{"group": "metrics.k8s.io", "version": "v1", "service": m{"name": "metrics"}}},
 			m{"kind": "APIService", "apiVersion": "apiregistration.k8s.io/v1", "metadata": m{"name": "b"}, "spec": m{"group": "", "version": "v1"}}),
 		"/api/v1/configmaps":           objects("next", live("kept", 50, "new"), live("later", 51, "new"), live("kube-root-ca.crt", 54, "made")),
-		"/api/v1/configmaps?next":      objects("", live("same", 4, "whatever"), live("touched", 52, "old")),
+		"/api/v1/configmaps?next":      objects("", live("same", 4, "old"), live("touched", 52, "old")),
 		"/apis/example.com/v1/widgets": objects("", widget("v1", "w", "2", 53)),
 		"/apis/example.com/v2/widgets": objects("", widget("v2", "w", "2", 53)),
 	}})
@@ -205,8 +205,8 @@ func TestLive(t *testing.T) {
 	}
 }
 
-// TestLiveReadsLittle checks that the content of a few objects is read one by one, and that of large ones in small pages.
-func TestLiveReadsLittle(t *testing.T) {
+// TestLivePages checks that large objects are read in small pages, and that equal revisions do not hide a difference.
+func TestLivePages(t *testing.T) {
 	t.Parallel()
 	var values []fixture.Value
 	for i := range 40 {
@@ -224,18 +224,18 @@ func TestLiveReadsLittle(t *testing.T) {
 	index, err := kubeobject.Open(t.Context(), view, kubeobject.Options{})
 	kit.Must(t, err)
 	const list = "/api/v1/namespaces/shop/configmaps"
-	for changed, want := range map[int]string{0: "500", 8: "500", 9: "500 33"} {
+	for _, changed := range []int{0, 9} {
 		a := &api{t: t, answers: m{
 			"/api": m{"kind": "APIVersions", "versions": []string{"v1"}}, "/apis": m{"kind": "APIGroupList", "apiVersion": "v1"},
 			"/api/v1": resources("v1", "configmaps"), "/apis/apiregistration.k8s.io/v1/apiservices": objects(""),
 		}}
 		var items []m
 		for i := range values {
-			o := live(fmt.Sprint(i), 2+i, "")
+			o := live(fmt.Sprint(i), 2+i, strings.Repeat("x", 250_000*(i/39)))
 			if i < changed {
-				o = live(fmt.Sprint(i), 99, "new")
+				o = live(fmt.Sprint(i), 2+i, "new")
 			}
-			items, a.answers[fmt.Sprint(list, "/", i)] = append(items, o), o
+			items = append(items, o)
 		}
 		a.answers[list] = objects("", items...)
 		var limits []string
@@ -249,7 +249,7 @@ func TestLiveReadsLittle(t *testing.T) {
 		var tally Tally
 		_, err := Live{discovery.NewDiscoveryClientForConfigOrDie(config), dynamic.NewForConfigOrDie(config)}.
 			Compare(t.Context(), index, kubeobject.BuiltinNames(), Options{Namespace: "shop"}, func(c Change) error { tally.Add(c); return nil })
-		if server.Close(); err != nil || tally.Total() != (Counts{Alter: changed}) || strings.Join(limits, " ") != want {
+		if server.Close(); err != nil || tally.Total() != (Counts{Alter: changed}) || strings.Join(limits, " ") != "33" {
 			t.Errorf("%d changes: %+v, lists with the limits %v: %v", changed, tally.Total(), limits, err)
 		}
 	}

@@ -5,18 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/etcd-restore/etcd-restore/internal/kube/kubelist"
@@ -33,6 +28,9 @@ type liveComparison struct {
 
 	left    map[object]kubeobject.Entry // selected objects of the snapshot that were not found in the cluster yet
 	changes []Change
+
+	unread    int   // number of objects that have the revision of the snapshot, but whose content cannot be compared
+	unreadErr error // the reason for one of them
 }
 
 // object identifies an object of the resource.
@@ -49,6 +47,7 @@ func (c *liveComparison) namespace() string {
 func (c *liveComparison) compare(ctx context.Context) (_ []Change, err error) {
 	c.left = map[object]kubeobject.Entry{}
 	c.changes = nil
+	c.unread = 0
 	for e := range c.index.Of(c.resource) {
 		if c.wants(e.Path) {
 			c.left[object{e.Namespace, e.Name}] = e
@@ -83,39 +82,19 @@ const (
 	pageTimeout = 30 * time.Second
 	// pageBytes limits the stored size of the objects in one page. Decoded, they take many times as much.
 	pageBytes = 8 << 20
-	// singleShare is the largest percentage of a resource's objects that is read one by one. If more differ, they are
-	// listed.
-	singleShare = 20
-	// simultaneous is the number of these requests at the same time.
-	simultaneous = 16
 )
 
-// read compares the objects in the cluster. It lists their metadata, and then reads the content of those that differ: one by
-// one if they are few, and otherwise with another list.
+// read compares the objects in the cluster.
 func (c *liveComparison) read(ctx context.Context, r schema.GroupVersionResource) error {
 	limit := int64(kubelist.PageSize)
 	for _, e := range c.left {
 		limit = min(limit, max(1, pageBytes/e.Size))
 	}
 
-	needed, total, err := c.readMetadata(ctx, r)
-	if err != nil {
-		return err
-	}
-	if len(needed) == 0 {
-		return nil
-	}
-
-	if total > limit && 100*int64(len(needed)) <= singleShare*total {
-		if err := c.readEach(ctx, r, needed); !apierrors.IsForbidden(err) { // the user may only be allowed to list them
-			return err
-		}
-	}
-
 	list := c.Dynamic.Resource(r).Namespace(c.namespace()).List
 	return kubelist.Pages(ctx, pageTimeout, metav1.ListOptions{Limit: limit}, list, func(page *unstructured.UnstructuredList) error {
 		for _, o := range page.Items {
-			if id := (object{o.GetNamespace(), o.GetName()}); needed[id] {
+			if id := (object{o.GetNamespace(), o.GetName()}); c.wants(c.path(id)) {
 				if err := c.add(ctx, id, &o); err != nil {
 					return err
 				}
@@ -123,73 +102,6 @@ func (c *liveComparison) read(ctx context.Context, r schema.GroupVersionResource
 		}
 		return nil
 	})
-}
-
-// readMetadata compares the objects whose metadata is enough for that. It returns the objects that must be read in
-// full, and the total number of objects.
-func (c *liveComparison) readMetadata(ctx context.Context, r schema.GroupVersionResource) (needed map[object]bool, total int64, err error) {
-	list := func(ctx context.Context, o metav1.ListOptions) (listing, error) {
-		if client := c.Discovery.RESTClient(); client != nil {
-			return kubelist.Metadata(ctx, client, r, c.namespace(), o)
-		}
-		return c.Dynamic.Resource(r).Namespace(c.namespace()).List(ctx, o)
-	}
-
-	needed = map[object]bool{}
-	note := func(item runtime.Object) error {
-		o, err := meta.Accessor(item)
-		if err != nil {
-			return err
-		}
-
-		total++
-		id := object{o.GetNamespace(), o.GetName()}
-		e, found := c.left[id]
-		switch {
-		case !c.wants(c.path(id)):
-		case found && o.GetResourceVersion() == strconv.FormatInt(e.Mod, 10): // the revision of its last change
-			delete(c.left, id)
-		case found || c.Spec || c.resource == services():
-			needed[id] = true
-		default:
-			return c.add(ctx, id, &unstructured.Unstructured{})
-		}
-		return nil
-	}
-
-	err = kubelist.Pages(ctx, pageTimeout, metav1.ListOptions{}, list, func(page listing) error { return meta.EachListItem(page, note) })
-	return needed, total, err
-}
-
-// listing is a page of objects, or of their metadata.
-type listing interface {
-	runtime.Object
-	metav1.ListInterface
-}
-
-// readEach compares objects one by one, and removes them from needed.
-func (c *liveComparison) readEach(ctx context.Context, r schema.GroupVersionResource, needed map[object]bool) error {
-	var mu sync.Mutex
-	all, ctx := errgroup.WithContext(ctx)
-	all.SetLimit(simultaneous)
-	for _, id := range slices.Collect(maps.Keys(needed)) {
-		all.Go(func() error {
-			request, cancel := context.WithTimeout(ctx, pageTimeout)
-			defer cancel()
-			o, err := c.Dynamic.Resource(r).Namespace(id.namespace).Get(request, id.name, metav1.GetOptions{})
-			if apierrors.IsNotFound(err) { // it was deleted in the meantime
-				return nil
-			} else if err != nil {
-				return err
-			}
-
-			mu.Lock()
-			defer mu.Unlock()
-			delete(needed, id)
-			return c.add(ctx, id, o)
-		})
-	}
-	return all.Wait()
 }
 
 func (c *liveComparison) path(id object) kubeobject.Path {
@@ -236,27 +148,31 @@ func (c *liveComparison) requireDeleted(ctx context.Context) error {
 
 // both returns the change for an object that exists in both states, or nil if it does not differ.
 func (c *liveComparison) both(ctx context.Context, e kubeobject.Entry, was *unstructured.Unstructured) (*Change, error) {
-	change := &Change{Op: Alter, Path: e.Path, Key: e.Key, Noise: IsNoise(e.Path)}
 	will, err := c.index.Object(e)
-	switch {
-	case err != nil && !kubeobject.IsOfValue(err):
+	if err != nil && !kubeobject.IsOfValue(err) {
 		return nil, err
-	case err != nil:
-		change.Err = err
-		return change, nil
 	}
 
-	if will.GetAPIVersion() != was.GetAPIVersion() {
-		if was, err = c.convert(ctx, will.GetAPIVersion(), was); err != nil {
-			change.Err = err
-			return change, nil
-		}
-	}
-
-	change.compare(will, was, c.Options)
-	if len(Fields(will, was, true)) == 0 {
+	sameRevision := was.GetResourceVersion() == strconv.FormatInt(e.Mod, 10)
+	if err == nil && sameRevision && SameWrite(will, was) {
 		return nil, nil
 	}
+	if err == nil && will.GetAPIVersion() != was.GetAPIVersion() {
+		was, err = c.convert(ctx, will.GetAPIVersion(), was)
+	}
+
+	change := &Change{Op: Alter, Path: e.Path, Key: e.Key, Noise: IsNoise(e.Path), Err: err}
+	switch {
+	case err != nil && sameRevision:
+		c.unread++
+		c.unreadErr = err
+		return nil, nil
+	case err != nil:
+		return change, nil
+	case len(Fields(will, was, true)) == 0:
+		return nil, nil
+	}
+	change.compare(will, was, c.Options)
 	return change, nil
 }
 

@@ -67,14 +67,14 @@ var errTooMany = errors.New("too many objects differ")
 
 // differing returns the keys in a range, or nil if they have its checksum.
 func (r *reader) differing(ctx context.Context, in Range) ([]Key, error) {
-	keys := []Key{}
-	var total uint64
+	var names []string
+	var later []bool // for each name: it was changed after the snapshot
 	var size int64
 	revision, err := r.Client.KeysBetween(ctx, r.Endpoint, in.From, in.End, func(k etcdclient.Key) (string, error) {
 		key := string(k.Key)
 		if p := r.layout.Path(key); isObject(key, p) && !kubediff.IsNoise(p) {
-			keys = append(keys, Key{Key: key, Mod: k.Mod})
-			total += sum(key, k.Mod)
+			names = append(names, key)
+			later = append(later, k.Mod > r.since)
 			size += int64(len(key))
 		}
 
@@ -86,24 +86,20 @@ func (r *reader) differing(ctx context.Context, in Range) ([]Key, error) {
 	if err != nil {
 		return nil, err
 	}
-	if total == in.Sum {
-		return nil, nil
+
+	keys := make([]Key, len(names))
+	var total uint64
+	err = r.Client.Values(ctx, r.Endpoint, names, revision, func(i int, value []byte) {
+		keys[i] = Key{Key: names[i], Sum: sum(names[i], value)}
+		total += keys[i].Sum
+		if resource := r.layout.Path(names[i]).Resource; later[i] && kubediff.ContentMatters(resource) {
+			keys[i].Essence = kubediff.Essence(resource, value)
+		}
+	})
+	if err != nil || total == in.Sum {
+		return nil, err
 	}
 
 	r.size.Add(size)
-	return keys, r.addEssences(ctx, keys, revision)
-}
-
-func (r *reader) addEssences(ctx context.Context, keys []Key, revision int64) error {
-	var names []string
-	var changed []*Key
-	for i, k := range keys {
-		if k.Mod > r.since && kubediff.ContentMatters(r.layout.Path(k.Key).Resource) {
-			names = append(names, k.Key)
-			changed = append(changed, &keys[i])
-		}
-	}
-	return r.Client.Values(ctx, r.Endpoint, names, revision, func(i int, value []byte) {
-		changed[i].Essence = kubediff.Essence(r.layout.Path(names[i]).Resource, value)
-	})
+	return keys, nil
 }

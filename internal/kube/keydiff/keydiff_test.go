@@ -37,14 +37,19 @@ type scene struct {
 func newScene(t *testing.T) *scene {
 	t.Helper()
 	t.Parallel()
+	s := emptyScene(t)
+	s.change(4000, 10)
+	return s
+}
+
+func emptyScene(t *testing.T) *scene {
+	t.Helper()
 	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
 	c.Start(t)
 	client, err := etcdclient.Dial(t.Context(), etcdclient.Config{Endpoints: c.Endpoints()})
 	kit.Must(t, err)
 	t.Cleanup(func() { client.Close() })
-	s := &scene{Etcd{client, c.Endpoints()[0]}, t, c.Client(t), rand.New(rand.NewPCG(1, 2))}
-	s.change(4000, 10)
-	return s
+	return &scene{Etcd{client, c.Endpoints()[0]}, t, c.Client(t), rand.New(rand.NewPCG(1, 2))}
 }
 
 // change writes or deletes objects of the first resources in its list.
@@ -122,6 +127,24 @@ func TestCompare(t *testing.T) {
 	}
 }
 
+// Two histories can have another value at the same revision.
+func TestSameRevision(t *testing.T) {
+	t.Parallel()
+	var forks [2]*scene
+	var revisions [2]int64
+	for i := range forks {
+		forks[i] = emptyScene(t)
+		r, err := forks[i].raw.Put(t.Context(), "/registry/configmaps/a/web", fmt.Sprintf(`{"apiVersion":"v1","kind":"ConfigMap","data":{"a":"%d"}}`, i))
+		kit.Must(t, err)
+		revisions[i] = r.Header.Revision
+	}
+	got, err := Compare(t.Context(), forks[0].snapshot(), func(ctx context.Context, q Question) (Answer, error) { return forks[1].Answer(ctx, q), nil })
+	kit.Must(t, err)
+	if !slices.Equal(got.Resources, []Counts{{Resource: "configmaps", Change: 1}}) || revisions[0] != revisions[1] {
+		t.Errorf("%+v at the revisions %v", got, revisions)
+	}
+}
+
 // If etcd fails at any range, the summary says so, and has the namespaces from the fourth range on.
 func TestStopped(t *testing.T) {
 	s := newScene(t)
@@ -161,6 +184,9 @@ func TestSkip(t *testing.T) {
 				skips += min(len(next), 1)
 				return next, nil
 			})
+			listed.Values = func(keys []string, visit func(int, []byte)) error {
+				return s.Client.Values(t.Context(), s.Endpoint, keys, 0, visit)
+			}
 			kit.Must(t, err, kubediff.Compare(t.Context(), index, listed, o, func(c kubediff.Change) error { return fmt.Errorf("%+v: %s is missing", o, c.Key) }))
 			if skips > 2*len(index.Usage) || (skips == 0) != (namespace == "" && resources == nil) {
 				t.Errorf("%+v: %d skips", o, skips)

@@ -1,8 +1,9 @@
 // Package keydiff compares a snapshot with an etcd on another machine, without sending their objects.
 //
-// The side with the snapshot divides its keys into ranges, and sends a checksum of the keys and revisions in each range. The side
-// with etcd answers with the keys and revisions of the ranges that differ. Where the content of a changed object decides about noise or
-// warnings, it adds a kubediff.Essence. Any other object counts as changed if it has another revision.
+// The side with the snapshot divides its keys into ranges, and sends a checksum of the keys and values in each range. The side
+// with etcd answers with the keys of the ranges that differ, and a checksum for each. Where the content of a changed object decides about noise or
+// warnings, it adds a kubediff.Essence. Any other object counts as changed if it has another checksum.
+// Revisions would not show that, because they repeat after a restore without a revision bump.
 package keydiff
 
 import (
@@ -41,17 +42,19 @@ type Answer struct {
 	Differ   map[int][]Key // all keys of the ranges that differ, by their indexes
 }
 
-// Key is the key of an object, with the revision of its last change.
+// Key is the key of an object, with the checksum of its value.
 type Key struct {
 	Key     string                     `json:"k"`
-	Mod     int64                      `json:"m"`
+	Sum     uint64                     `json:"s"`
 	Essence *unstructured.Unstructured `json:"e,omitempty"`
 }
 
-// sum returns the share of a key in the checksum of its range.
-func sum(key string, mod int64) uint64 {
-	hash := sha256.Sum256(binary.BigEndian.AppendUint64([]byte(key), uint64(mod)))
-	return binary.BigEndian.Uint64(hash[:])
+// sum returns the checksum of a key with its value. That of a range is the total for its keys.
+func sum(key string, value []byte) uint64 {
+	hash := sha256.New()
+	fmt.Fprintf(hash, "%d %s", len(key), key)
+	hash.Write(value)
+	return binary.BigEndian.Uint64(hash.Sum(nil))
 }
 
 // isObject reports whether a key is one that API servers serve.

@@ -21,10 +21,18 @@ func Compare(ctx context.Context, index *kubeobject.Index, ask func(context.Cont
 	parts := divide(index)
 	q := Question{Prefix: index.Prefix}
 	for _, p := range parts {
-		q.Ranges = append(q.Ranges, p.Range)
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
 		for _, e := range p.entries {
+			stored, err := sumOf(index, e)
+			if err != nil {
+				return nil, err
+			}
+			p.Sum += stored
 			q.Revision = max(q.Revision, e.Mod)
 		}
+		q.Ranges = append(q.Ranges, p.Range)
 	}
 
 	a, err := ask(ctx, q)
@@ -52,6 +60,15 @@ func Compare(ctx context.Context, index *kubeobject.Index, ask func(context.Cont
 		summary.Unknown = a.Stopped + "; not completely compared: " + english.Some(resourcesIn(parts[a.Compared:]), 5)
 	}
 	return summary, nil
+}
+
+// sumOf returns the checksum of an object of the snapshot.
+func sumOf(index *kubeobject.Index, e kubeobject.Entry) (checksum uint64, err error) {
+	err = index.Value(e, func(value []byte) error {
+		checksum = sum(e.Key, value)
+		return nil
+	})
+	return checksum, err
 }
 
 // part is a range with the objects of the snapshot in it, which belong to one resource.
@@ -92,7 +109,6 @@ func divide(index *kubeobject.Index) []part {
 
 		if !kubediff.IsNoise(e.Path) {
 			current.entries = append(current.entries, e)
-			current.Sum += sum(e.Key, e.Mod)
 		}
 	}
 
@@ -135,7 +151,8 @@ func (j *judge) compare(stored []kubeobject.Entry, live []Key) (err error) {
 			j.Add(kubediff.Judge(j.layout.Path(live[0].Key), nil, was, kubediff.Options{}))
 			live = live[1:]
 		default:
-			if stored[0].Mod != live[0].Mod {
+			var checksum uint64
+			if checksum, err = sumOf(j.index, stored[0]); err == nil && checksum != live[0].Sum {
 				err = j.add(kubediff.Alter, stored[0], live[0].Essence)
 			}
 			stored = stored[1:]

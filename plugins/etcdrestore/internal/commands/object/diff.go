@@ -38,9 +38,8 @@ if you name them. --spec also hides the status, and whatever controllers set or
 create, such as endpoints and the pods of Deployments. Encrypted values are
 compared as stored, unless you give --encryption-provider-config.
 
-Two snapshots must be from the same cluster, because objects with the same key
-and revisions count as equal. Nothing is changed. The exit code is 0 even if
-there are differences.`,
+Nothing is changed. The exit code is 0 even if there are differences. It is 1 if
+the API server refuses to list a selected resource.`,
 		Example: `  # What would a restore bring back, remove and change now?
   kubectl etcd-restore diff snapshot.db --live
 
@@ -183,7 +182,11 @@ func (o *DiffOptions) Run(ctx context.Context) error {
 	if err := o.compare(ctx, d); err != nil {
 		return err
 	}
-	return d.print(o)
+	if err := d.print(o); err != nil || !d.incomplete {
+		return err
+	}
+	return output.WithHint(fmt.Errorf("the comparison is incomplete: %w", kubediff.ErrUnlisted),
+		"name only the resources that were compared, or repeat the command as a user who may list all of them")
 }
 
 // compare adds all differences to the report.

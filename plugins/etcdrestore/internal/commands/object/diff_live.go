@@ -44,16 +44,12 @@ func (o *DiffOptions) compareLive(ctx context.Context, s *indexed, d *diffReport
 		return err
 	}
 
-	d.Skipped, err = skippedWords(live.Compare(ctx, s.index, s.names, o.options(), d.add))
-	return s.file.Explain(cli.PlainError(config.Host, err))
-}
-
-func skippedWords(skipped []error, err error) ([]string, error) {
-	words := []string{}
-	for _, s := range skipped {
-		words = append(words, s.Error())
+	skipped, err := live.Compare(ctx, s.index, s.names, o.options(), d.add)
+	for _, why := range skipped {
+		d.Skipped = append(d.Skipped, why.Error())
+		d.incomplete = d.incomplete || errors.Is(why, kubediff.ErrUnlisted)
 	}
-	return words, err
+	return s.file.Explain(cli.PlainError(config.Host, err))
 }
 
 // EtcdOptions are the flags for connecting to an etcd directly.
@@ -148,7 +144,9 @@ func (o *DiffOptions) compareEtcd(ctx context.Context, s *indexed, d *diffReport
 			continue
 		}
 
-		other.Get = func(key string) ([]byte, error) { return client.Value(ctx, endpoint, key, revision) }
+		other.Values = func(keys []string, visit func(int, []byte)) error {
+			return client.Values(ctx, endpoint, keys, revision, visit)
+		}
 		d.Other = endpoint
 		return s.file.Explain(kubediff.Compare(ctx, s.index, other, o.etcdOptions(), d.add))
 	}

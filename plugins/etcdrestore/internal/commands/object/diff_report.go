@@ -21,19 +21,20 @@ import (
 // diffReport is the output of diff -o json.
 type diffReport struct {
 	cli.TypeMeta
-	Snapshot  string       `json:"snapshot"`
-	Other     string       `json:"other"`
-	Resources []diffCounts `json:"resources"`
-	Noise     int          `json:"noise"`     // number of changes that are not listed
-	OtherKeys int          `json:"otherKeys"` // number of keys of other programs that differ
-	Changes   []diffChange `json:"changes"`
-	Warnings  []string     `json:"warnings"`
-	Skipped   []string     `json:"skipped"` // resources and namespaces that were not compared, with the reason
-	tally     kubediff.Tally
-	all       bool // noise is listed, too
-	spec      bool // noise includes all changes that no user can have made
-	brief     bool // the text has to fit a screen
-	fields    int  // number of objects whose fields are stored
+	Snapshot   string       `json:"snapshot"`
+	Other      string       `json:"other"`
+	Resources  []diffCounts `json:"resources"`
+	Noise      int          `json:"noise"`     // number of changes that are not listed
+	OtherKeys  int          `json:"otherKeys"` // number of keys of other programs that differ
+	Changes    []diffChange `json:"changes"`
+	Warnings   []string     `json:"warnings"`
+	Skipped    []string     `json:"skipped"` // resources and namespaces that were not compared, with the reason
+	tally      kubediff.Tally
+	all        bool // noise is listed, too
+	spec       bool // noise includes all changes that no user can have made
+	incomplete bool // the API server has refused to list a resource
+	brief      bool // the text has to fit a screen
+	fields     int  // number of objects whose fields are stored
 
 	chosen []choice // what the arguments select; empty: everything
 
@@ -221,9 +222,12 @@ func (d *diffReport) text(paint paint) string {
 			rows = append(rows, []string{r.Resource, number(r.Restore), number(r.Remove), number(r.Change)})
 		}
 	}
-	if len(d.Changes)+d.OtherKeys == 0 {
+	switch equal := len(d.Changes)+d.OtherKeys == 0; {
+	case equal && len(d.Skipped) > 0:
+		p.Line("No difference in what was compared.")
+	case equal:
 		p.Line("No difference.")
-	} else if len(rows) > 1 {
+	case len(rows) > 1:
 		p.Section("")
 		p.Table(rows)
 	}
