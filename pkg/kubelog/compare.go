@@ -42,6 +42,11 @@ func (l *Log) compare(was *version, now version) (c Change, selected bool) {
 		return c, true
 	}
 
+	c.UID = m.UID
+	for _, owner := range m.OwnerReferences {
+		c.Owners = append(c.Owners, owner.UID)
+	}
+
 	stub := kubeobject.Stub(m)
 	c.Made = kubeobject.IsMade(stub)
 	c.Generated = c.Made && !derived.Is(stub)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/types"
+
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/kubediff"
@@ -35,6 +37,8 @@ type Change struct {
 	Manager   string           // the field manager that made the change; "" if it is not known
 	Fields    []kubediff.Field // for Changed: Was is the value before the change, Will the value after it
 	Message   string           // the text of an event
+	UID       types.UID        // "": unknown
+	Owners    []types.UID      // of the objects with which the garbage collector deletes it
 	Err       error            // why the other fields are incomplete
 }
 

@@ -14,20 +14,19 @@ import (
 )
 
 // ForApply prepares an object so that it can be created again. It removes the fields that the API server
-// sets, and those that the API server refuses in a new object. It keeps an owner reference if owned returns
-// true for it.
-func ForApply(o *unstructured.Unstructured, owned func(metav1.OwnerReference) bool) {
+// sets, and those that the API server refuses in a new object. It also removes the owner references,
+// because the garbage collector deletes an object whose owner is gone or has a new UID.
+func ForApply(o *unstructured.Unstructured) {
 	uid := o.GetUID()
 	byHand := isPlaced(o)
 
 	for _, field := range []string{
 		"uid", "resourceVersion", "creationTimestamp", "generation", "managedFields", "selfLink",
-		"deletionTimestamp", "deletionGracePeriodSeconds",
+		"deletionTimestamp", "deletionGracePeriodSeconds", "ownerReferences",
 	} {
 		unstructured.RemoveNestedField(o.Object, "metadata", field)
 	}
 	delete(o.Object, "status")
-	keepOwners(o, owned)
 	// kubectl apply compares with this annotation, and writes it again.
 	dropAnnotations(o, corev1.LastAppliedConfigAnnotation)
 
@@ -53,22 +52,6 @@ func ForApply(o *unstructured.Unstructured, owned func(metav1.OwnerReference) bo
 		unstructured.RemoveNestedField(o.Object, "spec", "claimRef", "uid")
 		unstructured.RemoveNestedField(o.Object, "spec", "claimRef", "resourceVersion")
 	}
-}
-
-// keepOwners drops the references for which owned returns false. With a reference to an object that no
-// longer exists, the garbage collector would delete the new object.
-func keepOwners(o *unstructured.Unstructured, owned func(metav1.OwnerReference) bool) {
-	var kept []metav1.OwnerReference
-	for _, ref := range o.GetOwnerReferences() {
-		if owned(ref) {
-			kept = append(kept, ref)
-		}
-	}
-	if len(kept) == 0 {
-		unstructured.RemoveNestedField(o.Object, "metadata", "ownerReferences")
-		return
-	}
-	o.SetOwnerReferences(kept)
 }
 
 func dropAnnotations(o *unstructured.Unstructured, names ...string) {
@@ -183,7 +166,7 @@ func jobForApply(o *unstructured.Unstructured, uid types.UID) {
 // the fields that the API server or a controller has set.
 func Written(o *unstructured.Unstructured) *unstructured.Unstructured {
 	o = o.DeepCopy()
-	ForApply(o, func(metav1.OwnerReference) bool { return false })
+	ForApply(o)
 	dropAnnotations(o, controllerAnnotations()...)
 	if annotations, found, _ := unstructured.NestedMap(o.Object, "metadata", "annotations"); found && len(annotations) == 0 {
 		unstructured.RemoveNestedField(o.Object, "metadata", "annotations")

@@ -133,7 +133,7 @@ func FuzzDecode(f *testing.F) {
 			t.Fatalf("%s %s, %s %s", m.APIVersion, m.Kind, o.GetAPIVersion(), o.GetKind())
 		}
 		Mask(o)
-		ForApply(o, func(metav1.OwnerReference) bool { return len(value)%2 == 0 })
+		ForApply(o)
 		if o.GetUID() != "" || o.GetResourceVersion() != "" || o.Object["status"] != nil {
 			t.Fatal(o.Object)
 		}

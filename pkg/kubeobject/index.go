@@ -233,23 +233,3 @@ func Renewed(lease *unstructured.Unstructured) time.Time {
 	at, _ := time.Parse(time.RFC3339Nano, text) // zero if text is not a time
 	return at
 }
-
-// Owns reports whether the owner that an object in namespace refers to exists, with the same UID.
-func (ix *Index) Owns(names *Names, namespace string, ref metav1.OwnerReference) bool {
-	gv, err := schema.ParseGroupVersion(ref.APIVersion)
-	if err != nil {
-		return false
-	}
-
-	resource, ok := names.Stored(gv.WithKind(ref.Kind).GroupKind())
-	if !ok {
-		return false
-	}
-
-	for _, e := range ix.Find(resource, namespace, ref.Name) {
-		if m, err := ix.Metadata(e); err == nil && m.UID == ref.UID {
-			return true
-		}
-	}
-	return false
-}

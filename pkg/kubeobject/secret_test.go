@@ -52,7 +52,7 @@ func TestTokensAreMadeAnew(t *testing.T) {
 		o := &unstructured.Unstructured{Object: map[string]any{
 			"apiVersion": "v1", "kind": "Secret", "metadata": map[string]any{"name": "x"}, "type": kind, "data": map[string]any{"token": "c2VjcmV0"},
 		}}
-		ForApply(o, func(metav1.OwnerReference) bool { return false })
+		ForApply(o)
 		if _, got := o.Object["data"]; got != want {
 			t.Errorf("%s: %v", kind, o.Object)
 		}

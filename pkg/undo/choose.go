@@ -26,6 +26,9 @@ type Snapshot struct {
 type Selection struct {
 	Wanted func(kubeobject.Path) bool
 	Labels labels.Selector // nil: any
+
+	until   int64           // Before ignores later revisions; 0: those after the index
+	repairs map[editID]bool // Before ignores these changes
 }
 
 func (want Selection) byLabels() bool { return want.Labels != nil && !want.Labels.Empty() }
@@ -130,7 +133,7 @@ func (s Snapshot) item(ctx context.Context, e kubeobject.Entry) (*Item, error) {
 
 	// The managers of the status are not restored. The manager of "scale" is, because it owns the replicas.
 	if !i.isControlledPod() {
-		i.managed = slices.DeleteFunc(o.GetManagedFields(), func(m metav1.ManagedFieldsEntry) bool { return m.Subresource == "status" })
+		i.managed = withoutStatus(o.GetManagedFields())
 	}
 
 	status, found := o.Object["status"]

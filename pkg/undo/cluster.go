@@ -32,6 +32,8 @@ const (
 type Cluster struct {
 	// RestoreStatus lets plans restore the status of custom resources.
 	RestoreStatus bool
+	// AllowOtherCluster lets plans copy objects from the snapshot of another cluster, or of an unknown one.
+	AllowOtherCluster bool
 	// KubectlFlags and HelmFlags select this cluster in the commands in notes and warnings. They begin with a space.
 	KubectlFlags, HelmFlags string
 

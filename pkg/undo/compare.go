@@ -30,7 +30,8 @@ func (c *Cluster) inspect(ctx context.Context, items []*Item, force bool, tell f
 		}
 
 		skipped := i.object == nil || i.Action == Leave
-		changed := !i.Needed && !i.untouched()
+		i.untouched = !skipped && i.isUntouched()
+		changed := !i.Needed && !i.untouched
 		if err == nil && !skipped && (live == nil || changed) {
 			err = c.serve(ctx, i)
 		}
@@ -50,7 +51,7 @@ func (c *Cluster) inspect(ctx context.Context, items []*Item, force bool, tell f
 		case live == nil && i.change != nil:
 			i.fail("it no longer exists: to restore it, run undo without --change")
 		case live != nil:
-			if !i.untouched() {
+			if !i.untouched {
 				defer i.unpack()()
 			}
 			i.compare(force, c.KubectlFlags)
@@ -133,15 +134,23 @@ func (i *Item) compare(force bool, kubectlFlags string) {
 		i.want = kubeobject.Written(i.live)
 	}
 
-	if !i.Needed && i.change == nil && !i.untouched() {
+	if !i.Needed && i.change == nil && !i.untouched {
 		i.noteIssued()
 		i.noteAssigned(i.live, kubectlFlags)
 	}
 }
 
-// untouched reports whether the live object has not been written since the snapshot.
-func (i *Item) untouched() bool {
-	return i.change == nil && !i.deleted() && i.live.GetResourceVersion() == i.mod
+// isUntouched reports whether the live object has not been written since the snapshot. Its revision alone does not show
+// that, because revisions repeat after a restore without a revision bump.
+func (i *Item) isUntouched() bool {
+	if i.change != nil || i.deleted() || i.live.GetResourceVersion() != i.mod {
+		return false
+	}
+	stored := kubeobject.Written(i.whole())
+	stored.SetManagedFields(i.managed)
+	live := kubeobject.Written(i.live)
+	live.SetManagedFields(withoutStatus(i.live.GetManagedFields()))
+	return kubediff.SameWrite(stored, live)
 }
 
 // differs returns the fields in which the live object differs from the planned one.
@@ -153,7 +162,7 @@ func (i *Item) differs() (fields []string) {
 		}
 		return paths(will, kubeobject.Written(i.live))
 	}
-	if i.untouched() {
+	if i.untouched {
 		return nil
 	}
 	return paths(kubeobject.Written(i.object), kubeobject.Written(i.live))

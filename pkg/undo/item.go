@@ -72,16 +72,17 @@ type Item struct {
 	claim    *claim                      // nil: it is not a claim that had a volume
 
 	// From the cluster.
-	live    *unstructured.Unstructured // before the plan is carried out; nil: it did not exist
-	is      types.UID                  // its current UID; "": it does not exist
-	ending  *unstructured.Unstructured // the live object, if it was being deleted when the plan was made
-	trimmed bool                       // live is only an outline
-	kubelet string                     // the node that has to confirm the deletion of the live pod; "": none
-	unseen  error                      // why it is unknown whether an object that was not selected exists
-	taken   []string                   // the notes about its addresses and ports
-	patches bool                       // Replace changes more than its owners and the reservation of its volume
-	want    *unstructured.Unstructured // the fields that users write, as they must be at the end
-	written *unstructured.Unstructured // the API server's answer; nil once it has its owners and managed fields
+	live      *unstructured.Unstructured // before the plan is carried out; nil: it did not exist
+	is        types.UID                  // its current UID; "": it does not exist
+	ending    *unstructured.Unstructured // the live object, if it was being deleted when the plan was made
+	untouched bool                       // it has not been written since the snapshot
+	trimmed   bool                       // live is only an outline
+	kubelet   string                     // the node that has to confirm the deletion of the live pod; "": none
+	unseen    error                      // why it is unknown whether an object that was not selected exists
+	taken     []string                   // the notes about its addresses and ports
+	patches   bool                       // Replace changes more than its owners and the reservation of its volume
+	want      *unstructured.Unstructured // the fields that users write, as they must be at the end
+	written   *unstructured.Unstructured // the API server's answer; nil once it has its owners and managed fields
 
 	// Its place among the other items.
 	step, depth int

@@ -81,3 +81,8 @@ func restoreManagers(ctx context.Context, client dynamic.ResourceInterface, o *u
 func sameManager(a, b metav1.ManagedFieldsEntry) bool {
 	return a.Manager == b.Manager && a.Operation == b.Operation && a.Subresource == b.Subresource
 }
+
+// withoutStatus removes the managers of the status.
+func withoutStatus(managed []metav1.ManagedFieldsEntry) []metav1.ManagedFieldsEntry {
+	return slices.DeleteFunc(managed, func(m metav1.ManagedFieldsEntry) bool { return m.Subresource == "status" })
+}

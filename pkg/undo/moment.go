@@ -35,6 +35,8 @@ type Moment struct {
 	// Release is NAMESPACE/NAME of the Helm release whose operation was in progress at the deletion or change, or "".
 	// Revision is then the last one before that operation.
 	Release string
+	// Repair is the revision of the last change, if BeforeMistake has ignored it because it is a repair. Otherwise it is 0.
+	Repair int64
 }
 
 // Has reports whether the snapshot contains a selected object that was not being deleted, and that a user would miss.
@@ -192,7 +194,7 @@ func (s Snapshot) events(ctx context.Context, want Selection) (events []*past, o
 			continue
 		}
 
-		changed := p.change != nil && selected(p.change)
+		changed := p.change != nil && selected(p.change) && !want.repairs[editID{path, p.change.until}]
 		if changed {
 			events = append(events, p.change)
 		} else if !selected(p) {

@@ -74,7 +74,7 @@ func TestBeforeHelm(t *testing.T) {
 			namespace := fmt.Sprint(driver, n)
 			for by, want := range map[string]Selection{
 				"namespace": within(namespace, true), "name": one("secrets/" + namespace + "/a"),
-				"label": {within(namespace, false).Wanted, labels.Set{"app": "db"}.AsSelector()},
+				"label": {Wanted: within(namespace, false).Wanted, Labels: labels.Set{"app": "db"}.AsSelector()},
 			} {
 				if got, err := now.Before(t.Context(), want); got.Revision != marks[namespace] || err != nil && !errors.Is(err, ErrUntouched) {
 					t.Errorf("%q, %s, by %s: %+v, %v, want %d", history, driver, by, got, err, marks[namespace])

@@ -85,7 +85,8 @@ func (s Snapshot) blame(pasts map[kubeobject.Path]*past, p *past) {
 func (s Snapshot) pasts(ctx context.Context, want Selection) (map[kubeobject.Path]*past, error) {
 	wanted := func(path kubeobject.Path) bool { return want.Wanted(path) && !isFleeting(path.Resource) }
 	pasts := map[kubeobject.Path]*past{}
-	err := s.trace(ctx, pasts, func(path kubeobject.Path) bool { return wanted(path) || path == namespaceOf(path.Name) })
+	until := cmp.Or(want.until, s.Index.Revision)
+	err := s.trace(ctx, until, pasts, func(path kubeobject.Path) bool { return wanted(path) || path == namespaceOf(path.Name) })
 	for path, p := range pasts {
 		p.wanted = wanted(path)
 	}
@@ -104,7 +105,7 @@ func (s Snapshot) pasts(ctx context.Context, want Selection) (map[kubeobject.Pat
 		}
 
 		known := maps.Clone(pasts)
-		err = s.trace(ctx, pasts, func(path kubeobject.Path) bool {
+		err = s.trace(ctx, until, pasts, func(path kubeobject.Path) bool {
 			r, _, isRecord := recordOf(path)
 			ofRelease := isRecord && causes[r.path()]
 			return known[path] == nil && (causes[path] || ofRelease)
@@ -123,10 +124,10 @@ func (s Snapshot) pasts(ctx context.Context, want Selection) (map[kubeobject.Pat
 	return pasts, err
 }
 
-// trace adds the histories of the objects for which traced returns true.
-func (s Snapshot) trace(ctx context.Context, pasts map[kubeobject.Path]*past, traced func(kubeobject.Path) bool) error {
+// trace adds the histories of the objects for which traced returns true, up to the revision until.
+func (s Snapshot) trace(ctx context.Context, until int64, pasts map[kubeobject.Path]*past, traced func(kubeobject.Path) bool) error {
 	return s.Index.History(ctx, func(e kubeobject.Entry, deleted bool) error {
-		if e.Mod > s.Index.Revision || e.Foreign || !traced(e.Path) {
+		if e.Mod > until || e.Foreign || !traced(e.Path) {
 			return nil
 		}
 
@@ -184,7 +185,7 @@ func (p *past) follow(e kubeobject.Entry, o *unstructured.Unstructured) {
 	var written digest
 	p.undecodable = o == nil
 	if o != nil {
-		written = sha256.Sum256([]byte(asJSON(kubeobject.Written(o).Object)))
+		written = digestOf(o)
 		p.labels = o.GetLabels()
 		p.hook = isHook(o)
 		p.made = !isWorthRestoring(o)
@@ -227,6 +228,11 @@ func (p *past) follow(e kubeobject.Entry, o *unstructured.Unstructured) {
 
 // digest identifies the content of an object. It is zero if that is unknown.
 type digest [sha256.Size]byte
+
+// digestOf returns the digest of the fields that users write.
+func digestOf(o *unstructured.Unstructured) digest {
+	return sha256.Sum256([]byte(asJSON(kubeobject.Written(o).Object)))
+}
 
 // isDisposable reports whether nothing is lost with an object.
 func isDisposable(o *unstructured.Unstructured) bool {

@@ -2,6 +2,7 @@ package undo
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -58,8 +59,8 @@ func (p *Plan) Count(a Action) (n int) {
 
 // Plan determines an action for each selected object, without changing the cluster. With force, existing
 // objects that differ are replaced. Errors that concern one object are in its item. Plan only returns an
-// error if it cannot read the snapshot or reach the API server. It calls tell with the number of objects
-// that have been checked, and the total.
+// error if it cannot read the snapshot or reach the API server, or if the snapshot may be from another cluster.
+// It calls tell with the number of objects that have been checked, and the total.
 func (c *Cluster) Plan(ctx context.Context, s Snapshot, want Selection, force bool, tell func(done, total int)) (*Plan, error) {
 	items, err := s.choose(ctx, want)
 	if err != nil {
@@ -71,6 +72,11 @@ func (c *Cluster) Plan(ctx context.Context, s Snapshot, want Selection, force bo
 func (c *Cluster) plan(ctx context.Context, s Snapshot, selected []*Item, force bool, tell func(done, total int)) (*Plan, error) {
 	if err := c.learn(); err != nil {
 		return nil, err
+	}
+
+	originErr := c.checkOrigin(ctx, s)
+	if originErr != nil && !errors.Is(originErr, ErrUnknownCluster) {
+		return nil, originErr
 	}
 
 	p := &Plan{cluster: c, force: force, byPath: map[kubeobject.Path]*Item{}, advised: map[string]bool{}}
@@ -92,6 +98,10 @@ func (c *Cluster) plan(ctx context.Context, s Snapshot, selected []*Item, force 
 	}
 	p.Items = slices.DeleteFunc(p.Items, func(i *Item) bool { return i.Needed && (i.Action == Same || i.Action == Leave) })
 	sort(p.Items)
+	// A dry run would already send the objects. If all items have failed, their reasons help the user more.
+	if originErr != nil && slices.ContainsFunc(p.Items, (*Item).active) {
+		return nil, originErr
+	}
 
 	if err := g.checkDeletions(ctx); err != nil {
 		return nil, err
@@ -109,7 +119,7 @@ func (c *Cluster) plan(ctx context.Context, s Snapshot, selected []*Item, force 
 	g.warnOfUnseen()
 	p.Warnings = append(p.Warnings, revertWarnings(p.Items)...)
 	p.compareVersions()
-	return p, p.compareClusters(ctx, s)
+	return p, nil
 }
 
 // prepare adapts an item to the current state of the objects that it refers to.
@@ -208,26 +218,3 @@ func (p *Plan) compareVersions() {
 
 // knownMinor is the minor version of k8s.io/api in go.mod.
 const knownMinor = 37
-
-// compareClusters adds a warning if the snapshot is from another cluster, because this may be intended or a
-// mistake.
-func (p *Plan) compareClusters(ctx context.Context, s Snapshot) error {
-	const name = "kube-system" // every cluster has this namespace from its creation on
-	e, found := s.find(namespaceOf(name))
-	if !found {
-		return nil
-	}
-	m, err := s.Index.Metadata(e)
-	if err != nil {
-		return ofDatabase(err)
-	}
-
-	live, err := p.cluster.get(ctx, m.GroupVersionKind(), "", name)
-	if err != nil && !isAnswer(err) {
-		return err
-	}
-	if live != nil && live.GetUID() != m.UID {
-		p.Warnings = append(p.Warnings, "the snapshot is from another cluster: its "+name+" has another UID")
-	}
-	return nil
-}

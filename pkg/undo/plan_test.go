@@ -98,7 +98,9 @@ func clusterAt(t *testing.T, url string) *Cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return NewCluster(d, client)
+	c := NewCluster(d, client)
+	c.AllowOtherCluster = true // the snapshots of these tests have no namespace kube-system
+	return c
 }
 
 // TestPlanWhileThingsGo checks that objects which are being deleted do not block a plan. A controller

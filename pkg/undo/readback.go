@@ -55,7 +55,7 @@ func (i *Item) checkResult(live *unstructured.Unstructured, kubectlFlags string)
 		i.want = nil
 	}
 
-	if i.want == nil && !i.untouched() { // an untouched object may be stored without newer defaults
+	if i.want == nil && !i.untouched { // an untouched object may be stored without newer defaults
 		i.want = kubeobject.Written(i.object)
 	}
 	if i.want != nil {

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/dynamic"
 
@@ -17,7 +16,7 @@ import (
 // asNew prepares an object so that it can be created.
 func asNew(o *unstructured.Unstructured) {
 	applied, found := o.GetAnnotations()[corev1.LastAppliedConfigAnnotation]
-	kubeobject.ForApply(o, func(metav1.OwnerReference) bool { return false })
+	kubeobject.ForApply(o)
 	if found { // without it, the next kubectl apply could not remove fields that were deleted from the manifest
 		annotations := o.GetAnnotations()
 		if annotations == nil {

@@ -58,7 +58,7 @@ func (i *Item) compareStatus(restore, force bool) {
 	i.status.lost = false
 	i.status.restores = false
 	restoresWhole := !i.Needed && i.change == nil && i.active()
-	if !i.status.had || !restoresWhole || i.untouched() {
+	if !i.status.had || !restoresWhole || i.untouched {
 		return
 	}
 

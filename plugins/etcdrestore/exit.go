@@ -29,6 +29,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/transport/ssh"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/store"
 	"github.com/etcd-restore/etcd-restore/pkg/transport/sweep"
+	"github.com/etcd-restore/etcd-restore/pkg/undo"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/node"
@@ -141,6 +142,8 @@ func exitTable() exitcode.Table {
 		{Is: archivers.ErrUnwell, Code: exitcode.NeedsPerson},
 		{Is: archivers.ErrAsBefore, Code: exitcode.RolledBack},
 		{Is: object.ErrSecret, Code: exitcode.Refused},
+		{Is: undo.ErrOtherCluster, Code: exitcode.Refused},
+		{Is: undo.ErrUnknownCluster, Code: exitcode.Refused},
 		{Is: object.ErrUndone, Code: exitcode.NeedsPerson},
 	}, archiveinput.Codes())
 }

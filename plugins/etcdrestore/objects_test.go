@@ -246,21 +246,21 @@ func testGet(t *testing.T, file string, client *clientv3.Client) {
 		Kind  string
 		Items []any
 	}
-	if err := json.Unmarshal([]byte(got.out), &list); err != nil || list.Kind != "List" || len(list.Items) != 2 || strings.Count(got.err, "note: left out") != 2 {
+	if err := json.Unmarshal([]byte(got.out), &list); err != nil || list.Kind != "List" || len(list.Items) != 2 || strings.Count(got.err, "note: left out") != 2 || got.code != 5 {
 		t.Errorf("%v: %+v", err, got)
 	}
-	checkPage(t, strings.ReplaceAll(got.err, "note: left out ", ""))
+	checkPage(t, strings.ReplaceAll(run(t, "get", file, "pods").err, "note: left out ", ""))
 }
 
 func testGetSecrets(t *testing.T, file string) {
 	const secret = "c2VjcmV0"
-	for _, args := range []string{"secret/token", "secrets -o json", "secret/token -o jsonpath={.data}"} {
+	for args, code := range map[string]int{"secret/token": 0, "secrets -o json": 1, "secret/token -o jsonpath={.data}": 0} { // the list lacks an encrypted one
 		got := run(t, append([]string{"get", file}, strings.Fields(args)...)...)
-		if got.code != 0 || strings.Contains(got.out, secret) || !strings.Contains(got.out, "*** (6 bytes)") || !strings.Contains(got.err, "--show-secrets") { // I10
+		if got.code != code || strings.Contains(got.out, secret) || !strings.Contains(got.out, "*** (6 bytes)") || !strings.Contains(got.err, "--show-secrets") { // I10
 			t.Errorf("%s: %+v", args, got)
 		}
 		got = run(t, append([]string{"get", file, "--show-secrets"}, strings.Fields(args)...)...)
-		if got.code != 0 || !strings.Contains(got.out, secret) || strings.Contains(got.err, "--show-secrets") {
+		if got.code != code || !strings.Contains(got.out, secret) || strings.Contains(got.err, "--show-secrets") {
 			t.Errorf("%s: %+v", args, got)
 		}
 	}
@@ -302,7 +302,6 @@ metadata:
   labels: {app: web}
   name: web-1-a
   namespace: shop
-  ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: web-1, uid: u-rs}]
 spec: {containers: [{image: web:1, name: web, resources: {}}]}`,
 		"job/once": `
 apiVersion: batch/v1

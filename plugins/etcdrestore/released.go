@@ -119,5 +119,5 @@ func NewCmdNode(streams Streams, opts *Options) *cobra.Command {
 
 // NewCmdUndo returns the command "undo".
 func NewCmdUndo(streams Streams, opts *Options) *cobra.Command {
-	return object.NewCmdUndo(streams, opts, cluster.SaveHistory)
+	return object.NewCmdUndo(streams, opts, cluster.SaveUndoHistory)
 }

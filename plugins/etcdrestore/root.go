@@ -28,6 +28,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cluster"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/object"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/undofiles"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/buildinfo"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -166,6 +167,7 @@ the program shows which cluster or node it finds, and what to run next.`,
 			}
 			if cmd.Flags().Lookup("ssh") != nil {
 				archiveinput.RemoveLeftovers()
+				undofiles.Expire()
 			}
 
 			cli.SetCommand(opts, cmd)

@@ -70,11 +70,12 @@ func TestUndoOneChange(t *testing.T) {
 		const web = `{"apiVersion":"apps/v1","kind":"Deployment","metadata":{"name":"web","namespace":"shop","uid":"u","resourceVersion":"99","labels":{"added":"later"}},
 			"spec":{"replicas":%d,"selector":{"matchLabels":{"app":"web"}},"template":{"metadata":{"labels":{"app":"web"}},"spec":{"containers":[{"name":"web","image":%q}]}}}}`
 		answer := map[string]string{
-			"/version":      `{"major":"1"}`,
-			"/api":          `{"kind":"APIVersions","versions":["v1"]}`,
-			"/apis":         `{"kind":"APIGroupList","apiVersion":"v1","groups":[{"name":"apps","versions":[{"groupVersion":"apps/v1","version":"v1"}]}]}`,
-			"/api/v1":       `{"kind":"APIResourceList","groupVersion":"v1","resources":[]}`,
-			"/apis/apps/v1": `{"kind":"APIResourceList","groupVersion":"apps/v1","resources":[{"name":"deployments","kind":"Deployment","namespaced":true,"verbs":["get","patch"]}]}`,
+			"/version":                       `{"major":"1"}`,
+			"/api":                           `{"kind":"APIVersions","versions":["v1"]}`,
+			"/apis":                          `{"kind":"APIGroupList","apiVersion":"v1","groups":[{"name":"apps","versions":[{"groupVersion":"apps/v1","version":"v1"}]}]}`,
+			"/api/v1":                        `{"kind":"APIResourceList","groupVersion":"v1","resources":[]}`,
+			"/apis/apps/v1":                  `{"kind":"APIResourceList","groupVersion":"apps/v1","resources":[{"name":"deployments","kind":"Deployment","namespaced":true,"verbs":["get","patch"]}]}`,
+			"/api/v1/namespaces/kube-system": `{"apiVersion":"v1","kind":"Namespace"}`,
 			"/apis/apps/v1/namespaces/shop/deployments/web": fmt.Sprintf(web, 5, "shop/web:1.5.0"),
 		}[r.URL.Path]
 		if r.Method == http.MethodPatch {

@@ -38,6 +38,7 @@ func onlySnapshotX() map[string]string {
 		"commands/node/archiver.go":          "archive an etcd without certificates",
 		"commands/node/save.go":              "combine data directories that were copied to one machine",
 		"commands/object/diff_live.go":       "log in to etcd with a password",
+		"commands/object/objects.go":         "copy a snapshot whose SHA-256 is wrong",
 		"commands/results/saved.go":          "raise the revision in a copy of a snapshot",
 		"internal/archiveinput/keys.go":      "read every snapshot of an archive",
 		"internal/command/instead.go":        "run a command that only etcdctl-snapshot-x has, such as hashkv",

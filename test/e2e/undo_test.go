@@ -161,10 +161,16 @@ func (s *scene) colour(t *testing.T) string {
 	return s.kubectl(t, "get", "cm/settings", "-n", "market", "-o", "jsonpath={.data.colour}")
 }
 
-// undo returns the report of the command.
+// undo returns the report of the command. It must only fail if it has left objects that differ.
 func (s *scene) undo(t *testing.T, args ...string) string {
 	t.Helper()
-	return s.node.Must(t, append([]string{plugin, "undo", snapshot, kubeconfig, "-o", "json"}, args...)...)
+	r := s.node.Run(t, append([]string{plugin, "undo", snapshot, kubeconfig, "-o", "json"}, args...)...)
+	if slices.Contains(args, "--yes") && strings.Contains(r.Stdout, `"replaceCommands"`) {
+		requireCode(t, needsPerson, r)
+	} else {
+		requireCode(t, done, r)
+	}
+	return r.Stdout
 }
 
 // requireActions checks that a report contains at least one object, and none with these actions.

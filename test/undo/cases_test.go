@@ -521,7 +521,7 @@ func (s *scene) newPassword() {
 	s.apply(notice)
 	s.await(show, "password")
 	generated := s.k(show)
-	r := s.require(done, "notice/sale --force --yes", "! secrets/NS/notice-sale it belongs to a selected object, and differs in data.password")
+	r := s.require(incomplete, "notice/sale --force --yes", "! secrets/NS/notice-sale it belongs to a selected object, and differs in data.password")
 	s.equal(show, generated)
 	s.check(s.paste(s.t, ".", s.commandAfter(r, "To replace the objects")), done)
 	s.equal(show, old)

@@ -57,7 +57,7 @@ func (s *scene) nodeKeys() {
 	s.k("delete secret/login")
 
 	preview := s.onNode(root, "undo live secret/login -n NS --local")
-	s.check(preview, done, readKeys, "+ secrets/NS/login", "saved undo-etcd-")
+	s.check(preview, done, readKeys, "+ secrets/NS/login", "/etcd-restore/undo/undo-etcd-")
 	second := s.onNode(root, s.commandAfter(preview, "secrets/")+" -o json")
 	s.check(second, done)
 	s.equal(password, "b2xk")

@@ -29,6 +29,8 @@ import (
 const (
 	done       = 0
 	incomplete = 4
+	integrity  = 5
+	refused    = 6
 )
 
 const chart = "../lab/inhabitants/chart"

@@ -10,6 +10,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/undofiles"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -22,10 +23,11 @@ func NewCmdCleanup(streams cli.Streams, opts *cli.Options) *cobra.Command {
 		Short:       "Clean up after a crash: helper pods, static pods, uploads",
 		Annotations: map[string]string{cli.AnnotationCluster: ""},
 		Long: `Removes what a crashed workstation has left on the nodes, and the copies of this
-program. The restore records and the old etcd data are kept.
+program. The restore records and the old etcd data are kept. On this machine, it
+removes the snapshots of "undo live" and the downloads from archives.
 
-Nothing is removed while another workstation is connected to the nodes, or while
-a restore or rejoin is unfinished on any node.`,
+Nothing is removed from the nodes while another workstation is connected to
+them, or while a restore or rejoin is unfinished on any node.`,
 		Example: `  kubectl etcd-restore cleanup
 
   # With the API server down
@@ -46,7 +48,14 @@ type CleanupOptions struct{ *cli.ClusterOptions }
 // Run removes the leftovers and reports them.
 func (o *CleanupOptions) Run(ctx context.Context) error {
 	o.Archives.RemoveDownloads()
+	removed, err := undofiles.RemoveAll()
+	for _, path := range removed {
+		o.Say("removed %s", path)
+	}
+	return errors.Join(err, o.cleanNodes(ctx))
+}
 
+func (o *CleanupOptions) cleanNodes(ctx context.Context) error {
 	var removePods func() ([]helperpod.Swept, error)
 	var listErr error
 	if len(o.SSH) == 0 && !o.Local {

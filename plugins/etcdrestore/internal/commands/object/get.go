@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/cli-runtime/pkg/printers"
@@ -29,7 +28,7 @@ const raw = "raw"
 
 // NewCmdGet returns the command "get".
 func NewCmdGet(streams cli.Streams, opts *cli.Options) *cobra.Command {
-	o := &GetOptions{ObjectsOptions: ObjectsOptions{Options: opts, streams: streams}, print: genericclioptions.NewPrintFlags("")}
+	o := &GetOptions{ObjectsOptions: ObjectsOptions{Options: opts, streams: streams, checksHash: true}, print: genericclioptions.NewPrintFlags("")}
 	cmd := &cobra.Command{
 		Use:   "get SNAPSHOT (RESOURCE [NAME] | KEY)",
 		Short: "Print objects from a snapshot",
@@ -42,8 +41,11 @@ KEY is a key in etcd. If its value is not a Kubernetes object, get prints it as
 text; -o raw prints the exact bytes.
 
 --for-apply omits the fields that the API server sets (such as uid,
-resourceVersion and status), references to owners that are not in the snapshot,
-and fields that are invalid in a new object, such as a Job's generated selector.`,
+resourceVersion and status), owner references, and fields that are invalid in a
+new object, such as a Job's generated selector.
+
+A snapshot with a wrong SHA-256 is refused. If an object of a list cannot be
+read, get prints the other ones, and fails.`,
 		Example: `  # One object, as YAML
   kubectl etcd-restore get snapshot.db deployment web -n shop
   kubectl etcd-restore get snapshot.db cm/settings -n shop -o jsonpath={.data}
@@ -188,7 +190,7 @@ func (o *GetOptions) Run(ctx context.Context) error {
 			return err
 		}
 
-		g := &getter{GetOptions: o, ix: ix, names: names, qualifier: known.qualifier()}
+		g := &getter{GetOptions: o, ix: ix, qualifier: known.qualifier()}
 		first := choices[0]
 		switch {
 		case !first.isOne() && o.Form == raw:
@@ -219,7 +221,6 @@ var ErrSecret = errors.New("this would print a Secret")
 type getter struct {
 	*GetOptions
 	ix        *kubeobject.Index
-	names     *kubeobject.Names
 	qualifier func(kubeobject.Path) string // see catalog.qualifier
 
 	masked bool
@@ -253,7 +254,7 @@ func (g *getter) one(ctx context.Context, e kubeobject.Entry) error {
 		return g.show(ctx, g.streams.Out, o)
 	}
 
-	plain := errors.Is(err, kubeobject.ErrNoObject) || e.Foreign && errors.Is(err, kubeobject.ErrDamaged)
+	plain := isPlainValue(e, err)
 	if plain && g.anyForm && !g.ForApply {
 		return g.text(e)
 	}
@@ -267,6 +268,11 @@ func (g *getter) one(ctx context.Context, e kubeobject.Entry) error {
 			hint.Plugin("get", g.Snapshot, g.chosen()).Flag("n", g.namespace()).Flag("etcd-prefix", g.Prefix).Flag("revision", revisionWord(g.Revision)).Flag("o", raw))
 	}
 	return err
+}
+
+// isPlainValue reports whether the error of decoding an entry means that its value is not an object at all.
+func isPlainValue(e kubeobject.Entry, err error) bool {
+	return errors.Is(err, kubeobject.ErrNoObject) || e.Foreign && errors.Is(err, kubeobject.ErrDamaged)
 }
 
 // text prints a value as lines of text, with escapes instead of the characters that a terminal would not show.
@@ -308,7 +314,7 @@ func (g *getter) object(e kubeobject.Entry) (*unstructured.Unstructured, error) 
 	}
 	if g.ForApply {
 		kubeobject.Upgrade(o)
-		kubeobject.ForApply(o, func(ref metav1.OwnerReference) bool { return g.ix.Owns(g.names, e.Namespace, ref) })
+		kubeobject.ForApply(o)
 	}
 	return o, nil
 }

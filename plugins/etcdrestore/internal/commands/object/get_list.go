@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -49,10 +51,11 @@ func frameOf(form string) (frame, bool) {
 // listPrinter prints a list in batches, with the same result as if it were printed in one piece.
 type listPrinter struct {
 	*GetOptions
-	batch []unstructured.Unstructured
-	bytes int64           // stored size of batch
-	begun bool            // a part of the list was written
-	names strings.Builder // -o name is written at the end, because its lines cannot show that a list is incomplete
+	batch   []unstructured.Unstructured
+	bytes   int64           // stored size of batch
+	begun   bool            // a part of the list was written
+	leftOut error           // for the objects that cannot be read; nil: there are none
+	names   strings.Builder // -o name is written at the end, because its lines cannot show that a list is incomplete
 }
 
 // add adds an object with its stored size.
@@ -101,7 +104,10 @@ func (l *listPrinter) end(ctx context.Context, failure error) error {
 	if failure == nil {
 		failure = l.complete(ctx)
 	}
-	if failure == nil || !l.begun {
+	if failure == nil {
+		return l.leftOut
+	}
+	if !l.begun {
 		return failure
 	}
 
@@ -145,12 +151,14 @@ func (t *trimmer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// all adds the objects of some resources to a list. Values that are not objects are reported on stderr and skipped.
+// all adds the objects of some resources to a list. Values that cannot be decoded are reported on stderr and skipped.
 func (g *getter) all(ctx context.Context, choices []choice, list *listPrinter) error {
 	if err := g.refuseSecrets(ctx, choices); err != nil {
 		return err
 	}
 
+	var unreadable int
+	var first error
 	advice := ""
 	for e := range chosenEntries(g.ix, choices) {
 		if err := ctx.Err(); err != nil {
@@ -160,8 +168,10 @@ func (g *getter) all(ctx context.Context, choices []choice, list *listPrinter) e
 		o, err := g.object(e)
 		if kubeobject.IsOfValue(err) {
 			fmt.Fprintf(g.streams.ErrOut, "note: left out %s: %s\n", escapedName(e.Key), output.Clean(err.Error()))
-			if advice == "" {
-				advice = g.keys.howToDecrypt(g.ix, err)
+			advice = cmp.Or(advice, g.keys.howToDecrypt(g.ix, err))
+			if !isPlainValue(e, err) {
+				unreadable++
+				first = cmp.Or(first, err)
 			}
 			continue
 		}
@@ -174,8 +184,9 @@ func (g *getter) all(ctx context.Context, choices []choice, list *listPrinter) e
 		}
 	}
 
-	if advice != "" {
-		fmt.Fprintf(g.streams.ErrOut, "hint: %s\n", output.Clean(advice))
+	if unreadable > 0 {
+		list.leftOut = output.WithHint(fmt.Errorf("the list lacks %s: %w", page.Count(unreadable, "object"), first),
+			"%s", cmp.Or(advice, "use another snapshot for these objects"))
 	}
 	g.printNote()
 	return nil

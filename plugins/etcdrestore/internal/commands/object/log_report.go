@@ -6,11 +6,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
-
-	kubeschema "k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
@@ -64,9 +63,9 @@ type logReport struct {
 	by        int
 	day       string
 	changes   int
-	encrypted int                      // number of changes of encrypted objects
-	lost      map[kubeobject.Path]loss // deleted objects that the user may want to restore
-	last      *kubelog.Change          // last change by a user, if only one object was requested
+	encrypted int             // number of changes of encrypted objects
+	lost      losses          // deleted objects that the user may want to restore
+	last      *kubelog.Change // last change by a user, if only one object was requested
 }
 
 // logRow is a change, divided into columns.
@@ -80,7 +79,7 @@ type logRow struct {
 func newLogReport(o *LogOptions, url string, log *kubelog.Log) *logReport {
 	r := &logReport{
 		LogOptions: o, url: url, log: log, out: bufio.NewWriter(o.streams.Out), paint: painter(o.streams.Out),
-		names: kubeobject.BuiltinNames(), short: map[string]string{}, lost: map[kubeobject.Path]loss{},
+		names: kubeobject.BuiltinNames(), short: map[string]string{},
 	}
 	if iostreams.IsTerminal(o.streams.Out) {
 		r.width = max(page.Columns, iostreams.Width(o.streams.Out, 0))
@@ -91,7 +90,7 @@ func newLogReport(o *LogOptions, url string, log *kubelog.Log) *logReport {
 // Change implements kubelog.Visitor.
 func (r *logReport) Change(c kubelog.Change) error {
 	r.changes++
-	r.trackLoss(c)
+	r.track(c)
 	if c.Op == kubelog.Changed && errors.Is(c.Err, kubeobject.ErrEncrypted) {
 		r.encrypted++
 	}
@@ -112,69 +111,17 @@ func (r *logReport) Change(c kubelog.Change) error {
 	return r.add(logRow{at: c.Time, sign: cmp.Or(sign, "-"), object: r.nameOf(c.Path), by: c.Manager, change: &c})
 }
 
-// loss is a deletion that the user may want to undo.
-type loss struct {
-	kubelog.Change
-	back  bool // the object was created again, or its controller does that, perhaps with other content
-	ended bool // the deletion is complete
-}
-
-// weight is highest for the losses that the user most likely wants to undo.
-func (l loss) weight() (n int) {
-	if !l.back {
-		n = 2
-	}
-	if isNamespace(l.Resource) {
-		n++
-	}
-	return n
-}
-
 func (r *logReport) isOfOneObject() bool {
 	return len(r.Chosen) == 1 && strings.Contains(r.Chosen[0], "/")
 }
 
-// trackLoss stores deletions that the user may want to undo. A deleted namespace is back once a user creates an
-// object in it.
-func (r *logReport) trackLoss(c kubelog.Change) {
-	gone := c.Op == kubelog.Deleting || c.Op == kubelog.Deleted
+// track records the deletions and the change that the user may want to undo.
+func (r *logReport) track(c kubelog.Change) {
+	r.lost.track(c)
 	edited := c.Op == kubelog.Changed && !c.Made && len(c.Fields) > 0
 	if edited && r.isOfOneObject() && rank(c.Fields[0]) == 0 {
 		r.last = &kubelog.Change{Path: c.Path, Revision: c.Revision, Line: c.Line}
 	}
-
-	markBack := func(path kubeobject.Path) {
-		if l, known := r.lost[path]; known {
-			l.back = true
-			r.lost[path] = l
-		}
-	}
-
-	l, known := r.lost[c.Path]
-	switch {
-	case gone && (!c.Made || c.Generated):
-		deletedAgain := l.ended && l.back
-		if !known || deletedAgain {
-			l = loss{Change: kubelog.Change{Path: c.Path, Revision: c.Revision, Line: c.Line, Time: c.Time}, back: c.Made}
-		}
-		l.ended = c.Op == kubelog.Deleted
-		r.lost[c.Path] = l
-	case c.Op == kubelog.Created && !isNamespace(c.Resource):
-		markBack(c.Path)
-		if !c.Made {
-			markBack(kubeobject.Path{Resource: kubeschema.GroupResource{Resource: "namespaces"}, Name: c.Namespace})
-		}
-	}
-}
-
-// mostImportantLoss returns the last deletion among those with the highest weight, or nil if there is none.
-func (r *logReport) mostImportantLoss() (most *loss) {
-	for _, l := range r.lost {
-		if most == nil || cmp.Or(l.weight()-most.weight(), l.Time.Compare(most.Time), cmp.Compare(l.Revision, most.Revision)) > 0 {
-			most = &l
-		}
-	}
-	return most
 }
 
 // Gap implements kubelog.Visitor.
@@ -433,27 +380,60 @@ func (r *logReport) end() error {
 		note("note: the archive ends at %s, %s ago", r.log.Ends.Local().Format(full), english.Period(time.Since(r.log.Ends)))
 	}
 
-	lost := r.mostImportantLoss()
-	if lost != nil && r.Format == cli.Text {
-		if lost.back {
-			note("to compare %s with its state before the deletion:", r.nameOf(lost.Path))
-		} else {
-			note("to restore %s:", r.nameOf(lost.Path))
-		}
-		fmt.Fprintln(r.streams.ErrOut, "  "+r.undo(lost.Change, lost.Revision-1).For(r))
+	if r.Format != cli.Text {
+		return err
 	}
-	if r.last != nil && r.Format == cli.Text && (lost == nil || lost.back) {
+
+	lost := r.lost.mostImportant()
+	if lost != nil {
+		deletion := r.lost.deletion(lost)
+		paths := selectedBy(deletion)
+		what := r.nameOf(paths[0])
+		if len(paths) > 1 {
+			what += fmt.Sprintf(" and %d more", len(paths)-1)
+		}
+		if lost.back {
+			note("to compare %s with the state before the deletion:", what)
+		} else {
+			note("to restore %s:", what)
+		}
+		fmt.Fprintln(r.streams.ErrOut, "  "+r.undo(lost.Line, deletion[0].Revision-1, paths...).For(r))
+	}
+	if r.last != nil && (lost == nil || lost.back) {
 		note("to revert only the last change, or another one (-o diff shows its revision):")
-		fmt.Fprintln(r.streams.ErrOut, "  "+r.undo(*r.last, r.last.Revision).Flag("change", fmt.Sprint(r.last.Revision)).For(r))
+		fmt.Fprintln(r.streams.ErrOut, "  "+r.undo(r.last.Line, r.last.Revision, r.last.Path).Flag("change", fmt.Sprint(r.last.Revision)).For(r))
 	}
 	return err
 }
 
-// undo returns the command that restores an object to its state at revision.
-func (r *logReport) undo(c kubelog.Change, revision int64) hint.Command {
+// mostNames is the number of objects that a command names. Above it, the command names their resources, so that it stays
+// short enough to be pasted.
+const mostNames = 50
+
+// undo returns the command that restores objects to their state at a revision of a timeline.
+func (r *logReport) undo(line string, revision int64, paths ...kubeobject.Path) hint.Command {
 	url := r.url
-	if _, line := archive.SplitLine(url); line == "" && r.log.Histories > 1 {
-		url = strings.TrimSuffix(url, "/") + "/" + c.Line
+	if _, named := archive.SplitLine(url); named == "" && r.log.Histories > 1 {
+		url = strings.TrimSuffix(url, "/") + "/" + line
 	}
-	return hint.Plugin("undo", fmt.Sprintf("%s@%s", url, archive.Moment{Revision: revision}), r.nameOf(c.Path))
+
+	var names, namespaces []string
+	for _, p := range paths {
+		if len(paths) <= mostNames || isNamespace(p.Resource) || isCRD(p) {
+			names = append(names, r.nameOf(p))
+		} else if resource := p.Resource.String(); !slices.Contains(names, resource) {
+			names = append(names, resource)
+		}
+		if isNamespace(p.Resource) {
+			namespaces = append(namespaces, p.Name)
+		} else if p.Namespace != "" {
+			namespaces = append(namespaces, p.Namespace)
+		}
+	}
+
+	c := hint.Plugin("undo", fmt.Sprintf("%s@%s", url, archive.Moment{Revision: revision})).With(names...)
+	if namespaces = slices.Compact(namespaces); len(paths) > mostNames && len(namespaces) == 1 {
+		c = c.Flag("n", namespaces[0])
+	}
+	return c.Flag(cli.ProviderConfigFlag, regularFile(r.Config)).Flag("etcd-prefix", r.Prefix)
 }

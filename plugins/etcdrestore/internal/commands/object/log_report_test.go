@@ -103,13 +103,13 @@ func TestMostImportantLoss(t *testing.T) {
 			change(kubelog.Deleted, "secrets", "pw", false), change(kubelog.Deleted, "secrets", "key", false), change(kubelog.Created, "secrets", "key", false),
 		}, "pw"},
 	} {
-		r := &logReport{lost: map[kubeobject.Path]loss{}}
+		var lost losses
 		for i, c := range tc.changes {
 			c.Time = time.Unix(int64(i), 0)
-			r.trackLoss(c)
+			lost.track(c)
 		}
 		got := ""
-		if loss := r.mostImportantLoss(); loss != nil {
+		if loss := lost.mostImportant(); loss != nil {
 			got = loss.Name
 		}
 		if got != tc.want {

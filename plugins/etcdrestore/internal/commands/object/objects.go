@@ -29,8 +29,9 @@ type ObjectsOptions struct {
 	Config   string // file with the API server's encryption keys, or "live"; "" for none
 	Form     string // value of -o, which allows more formats here than in other commands
 
-	streams cli.Streams
-	keys    *keyring // nil: encrypted objects cannot be read
+	streams    cli.Streams
+	checksHash bool     // the values may go into a cluster, and a damaged one can still be decoded
+	keys       *keyring // nil: encrypted objects cannot be read
 }
 
 // AddFlags adds the flags to fs. The command's own --output replaces the global one.
@@ -62,6 +63,12 @@ func (o *ObjectsOptions) readSnapshot(ctx context.Context, read func(*snapshot.F
 	}
 	defer f.Close()
 
+	if o.checksHash {
+		if err := o.checkHash(ctx, f); err != nil {
+			return err
+		}
+	}
+
 	reporter := &display.SlowProgress{Reporter: o.Reporter(o.streams)}
 	defer reporter.Finish()
 	if err := read(f, kubeobject.Options{Revision: o.Revision, Prefix: o.Prefix, Decrypter: o.keys.decrypters(ctx), Progress: reporter}); err != nil {
@@ -72,6 +79,22 @@ func (o *ObjectsOptions) readSnapshot(ctx context.Context, read func(*snapshot.F
 		return f.Judge(ctx, f.Explain(err))
 	}
 	return f.Unchanged()
+}
+
+// checkHash returns an error if the snapshot has a SHA-256 that does not match.
+func (o *ObjectsOptions) checkHash(ctx context.Context, f *snapshot.File) error {
+	if !f.HasTrailer() {
+		return nil
+	}
+	sum, state, err := f.Digest(ctx)
+	if err != nil {
+		return err
+	}
+	if err := f.TrailerError(sum, state); err != nil {
+		return output.WithHint(err, "use another snapshot; if there is none, accept that any value may be wrong, and use this copy: %s",
+			hint.SnapshotX("save", "unverified.db").Flag("from", o.Snapshot).Switch("skip-hash-check"))
+	}
+	return nil
 }
 
 // isPlain reports whether the snapshot is known to contain no Kubernetes objects.

@@ -35,14 +35,14 @@ var (
 	errNothing = reason.With(errors.New("the snapshot has no such object"), reason.NoSuchObject)
 )
 
-// SaveFunc saves the history of the live etcd to a file, and returns its name.
+// SaveFunc saves the history of the live etcd to a file, and returns its path.
 type SaveFunc func(ctx context.Context, nodes cli.ClusterOptions) (file string, err error)
 
 // NewCmdUndo returns the command "undo".
 func NewCmdUndo(streams cli.Streams, opts *cli.Options, save SaveFunc) *cobra.Command {
 	o := &UndoOptions{
 		save:           save,
-		ObjectsOptions: ObjectsOptions{Options: opts, streams: streams},
+		ObjectsOptions: ObjectsOptions{Options: opts, streams: streams, checksHash: true},
 		Nodes:          nodeOptions(opts, streams),
 	}
 	cmd := &cobra.Command{
@@ -52,11 +52,12 @@ func NewCmdUndo(streams cli.Streams, opts *cli.Options, save SaveFunc) *cobra.Co
 restore etcd itself, and deletes nothing.
 
 "live" works without a backup, because etcd keeps deleted objects for five to
-ten minutes. undo saves this history to a file in the current directory, and
-finds the state before the deletion or the last change. It also searches the
+ten minutes. undo saves this history in your cache directory for up to a day,
+and finds the state before the deletion or the last change. It also searches the
 history of a snapshot in which the objects are missing. For earlier deletions,
 use an older snapshot, or a point in time of an archive (URL@MOMENT). To decrypt
 Secrets, undo reads the keys from the control-plane nodes, and stores no copy.
+It refuses a snapshot that is damaged, or is from another cluster.
 
 namespaces/NAME selects a namespace and everything in it. RESOURCE is any name
 that kubectl accepts; "all" means workloads and Services. Without -n, RESOURCE
@@ -74,7 +75,8 @@ that unblock it, and their risks.
 
 Exit code 0 means that the selected objects are as they were, except for the
 differences shown. It is 4, even in a dry run, if an object cannot be restored
-or read, or if a PVC's old volume exists but is not bound to it.`,
+or read, or if a PVC's old volume exists but is not bound to it. With --yes, it
+is also 4 if an existing object differs, and is not replaced.`,
 		Example: `  # A namespace was just deleted, and there is no backup
   kubectl etcd-restore undo live namespaces/shop
 
@@ -128,6 +130,7 @@ type UndoOptions struct {
 	Change        int64 // revision of the only change to revert; 0: restore whole objects
 	Force         bool
 	Status        bool // restore the status of custom resources
+	OtherCluster  bool // copy the objects of another cluster, or of an unknown one
 	Yes           bool
 	Nodes         cli.ClusterOptions // how to connect to the nodes, for etcd's history and the encryption keys
 
@@ -139,6 +142,8 @@ type UndoOptions struct {
 	earlier  []undo.Change // the changes that the state to restore from already contains
 	offered  int64         // the revision before a deletion that a warning names; 0: none
 	warnings []string
+
+	repairCommand string // reverts the last change, which only returned an object to an earlier state; "": there is no such change
 
 	scanned   bool     // the history was searched for encrypted objects
 	moreHosts []string // that a suggested command adds to --ssh
@@ -155,6 +160,7 @@ func (o *UndoOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.Int64Var(&o.Change, "change", 0, "revert only the change at `REVISION`, and keep later changes")
 	fs.BoolVar(&o.Force, "force", false, "replace existing objects that differ")
 	fs.BoolVar(&o.Status, "restore-status", false, "also restore the status of custom resources")
+	fs.BoolVar(&o.OtherCluster, "allow-other-cluster", false, "copy the objects even if the snapshot is from another cluster")
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "restore the objects instead of only showing them")
 }
 
@@ -308,10 +314,14 @@ func (o *UndoOptions) undo(ctx context.Context, config *rest.Config, s undo.Snap
 	}
 	cluster := undo.NewCluster(clients.Discovery, clients.Dynamic)
 	cluster.RestoreStatus = o.Status
+	cluster.AllowOtherCluster = o.OtherCluster
 	cluster.KubectlFlags = o.Connection()
 	cluster.HelmFlags = o.helmFlags()
 
 	plan, err := find(ctx, cluster)
+	if errors.Is(err, undo.ErrOtherCluster) || errors.Is(err, undo.ErrUnknownCluster) {
+		return o.explainOrigin(config.Host, err)
+	}
 	if err != nil {
 		return o.explainForbidden(explainRequest(config.Host, err))
 	}
@@ -347,6 +357,14 @@ func (o *UndoOptions) undo(ctx context.Context, config *rest.Config, s undo.Snap
 		return printErr
 	}
 	return report.failure(err)
+}
+
+// explainOrigin adds the server and the ways forward to the refusal of a snapshot that may be from another cluster.
+func (o *UndoOptions) explainOrigin(server string, err error) error {
+	anyway := *o
+	anyway.OtherCluster = true
+	return output.WithHint(reason.With(fmt.Errorf("%s: %w", server, err), reason.OtherCluster),
+		"select the snapshot's cluster with --context or --kubeconfig; to copy the objects to this cluster anyway, preview that: %s", anyway.command(o.Revision))
 }
 
 // helmFlags returns the flags with which helm connects to the same cluster.

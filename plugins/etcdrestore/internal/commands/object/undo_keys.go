@@ -91,17 +91,16 @@ func lacksLocalKey(i *undo.Item) bool {
 	return i.Action == undo.Fail && errors.Is(i.Cause, kubeobject.ErrEncrypted) && !errors.Is(i.Cause, encryption.ErrPlugin)
 }
 
-// configFile returns the value of --encryption-provider-config for another command. It is "" for a pipe, which ends
-// with this command.
-func (o *UndoOptions) configFile() string {
-	info, err := os.Stat(o.Config)
-	if err != nil {
+// configFile returns the value of --encryption-provider-config for another command.
+func (o *UndoOptions) configFile() string { return regularFile(o.Config) }
+
+// regularFile returns path if another command can read it, too. It returns "" for a pipe, which ends with this command.
+func regularFile(path string) string {
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() || strings.HasPrefix(path, "/dev/") {
 		return ""
 	}
-	if !info.Mode().IsRegular() || strings.HasPrefix(o.Config, "/dev/") {
-		return ""
-	}
-	return o.Config
+	return path
 }
 
 // keysForGet returns the flags with which get reads the same keys. It has no flags for the nodes.

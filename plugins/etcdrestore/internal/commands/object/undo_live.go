@@ -20,7 +20,7 @@ import (
 )
 
 // saveLive saves the history of the live etcd if the argument is "live" instead of a snapshot. The next
-// compaction, which is at most minutes away, would remove that history. The file is never deleted, even if the
+// compaction, which is at most minutes away, would remove that history. The file stays even if the
 // selection finds nothing in it, because the selection may be wrong.
 func (o *UndoOptions) saveLive(ctx context.Context) error {
 	if !isLive(o.Snapshot) {
@@ -37,7 +37,7 @@ func (o *UndoOptions) saveLive(ctx context.Context) error {
 
 	o.Snapshot = file
 	o.live = true
-	o.Nodes.Say("saved %s: it contains the history, which etcd will soon compact, and the cluster's Secrets. Delete it when you no longer need it", o.Snapshot)
+	o.Nodes.Say("saved %s: it contains the history, which etcd will soon compact, and the cluster's Secrets. It stays for an hour to a day, or until cleanup", o.Snapshot)
 	return nil
 }
 

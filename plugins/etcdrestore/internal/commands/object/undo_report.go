@@ -39,6 +39,8 @@ type undoReport struct {
 	EarlierChanges []changeFact `json:"earlierChanges,omitempty"`
 	// EarlierCommand restores the state before these changes.
 	EarlierCommand string `json:"earlierCommand,omitempty"`
+	// RepairCommand reverts the last change. undo does not take that change for the mistake, because it restored an earlier state.
+	RepairCommand string `json:"repairCommand,omitempty"`
 	// ReplaceCommands replace the objects that exist and differ, if --yes is added.
 	ReplaceCommands []string `json:"replaceCommands,omitempty"`
 	// Commands have to run in this order before undo is repeated: they keep the data of volumes, or remove obstacles.
@@ -95,7 +97,7 @@ func (o *UndoOptions) commandIn(namespace string, revision int64) string {
 	c := hint.Plugin("undo", o.Snapshot).With(o.Chosen...).Flag("n", namespace).Flag("l", o.Selector).
 		Flag(cli.ProviderConfigFlag, o.configFile()).Flag("etcd-prefix", o.Prefix).
 		Flag("revision", revisionWord(revision)).Flag("change", revisionWord(o.Change)).
-		When(o.Force, "force").When(o.Status, "restore-status")
+		When(o.Force, "force").When(o.Status, "restore-status").When(o.OtherCluster, "allow-other-cluster")
 	if usesNodes := o.Snapshot == nodeapi.FromLive || o.configFile() == ""; usesNodes {
 		c = c.Via(o.Nodes.Way(o.moreHosts...))
 	}
@@ -114,7 +116,7 @@ func newUndoReport(o *UndoOptions, server string, state *kubeobject.Index) (*und
 	r := &undoReport{
 		TypeMeta: cli.Kind("Undo"), Snapshot: o.Snapshot, Revision: state.Revision, Change: o.Change, Server: server, DryRun: !o.Yes,
 		Objects: []undoFact{}, Warnings: jsonfield.List(o.warnings), command: o.command(o.Revision), force: o.Force, moment: o.moment, Changes: changeFacts(o.changes),
-		connection: o.Connection(), options: o, state: state,
+		connection: o.Connection(), options: o, state: state, RepairCommand: o.repairCommand,
 	}
 
 	for _, c := range o.earlier {
@@ -300,6 +302,10 @@ func (r *undoReport) failure(err error) error {
 	what := "failed"
 	next := "fix the problems marked with x above, then run undo again. It continues with the remaining objects"
 	switch {
+	case n == 0 && !r.DryRun && len(r.ReplaceCommands) > 0:
+		n = r.count(undo.Conflict)
+		what = "differed, and stayed unchanged"
+		next = "check the differences, and then run the commands with --force above"
 	case n == 0:
 		return nil
 	case n == len(r.denied()):

@@ -128,7 +128,7 @@ func (r *undoReport) printNothing(p *page.Page) {
 		p.Section("Nothing to restore: objects are left out for the reasons above.")
 	case r.Change > 0:
 		p.Section("Nothing to restore: the change is already reverted.")
-	case len(r.EarlierChanges)+len(r.Warnings) > 0:
+	case len(r.EarlierChanges)+len(r.Warnings) > 0 || r.RepairCommand != "":
 		p.Section("Nothing to restore from revision %d.", r.Revision)
 	default:
 		p.Section("Nothing to restore from revision %d. If the mistake is older, use an older snapshot, or an archive (URL@MOMENT).", r.Revision)

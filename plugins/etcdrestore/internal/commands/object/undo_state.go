@@ -39,6 +39,7 @@ func (o *UndoOptions) stateAt(ctx context.Context, f *snapshot.File, opts kubeob
 //
 //   - With --revision, it is always the state at that revision. A better one is only suggested.
 //   - With "live", it is the state before the selected objects were deleted, or else before their last change.
+//     Writes that return objects to an earlier state do not count, so that a repeated command changes nothing.
 //   - Otherwise it is the snapshot's latest state, unless the selected objects are already deleted in it. Then it is
 //     the state before that deletion.
 //
@@ -69,6 +70,15 @@ func (o *UndoOptions) findState(ctx context.Context, f *snapshot.File, opts kube
 		}
 	}
 
+	if earlier.Repair > 0 {
+		revert := *o
+		revert.Change = earlier.Repair
+		o.repairCommand = revert.command(0)
+	}
+	if earlier.Revision == s.Index.Revision {
+		return s, want, nil
+	}
+
 	o.Revision = earlier.Revision
 	o.moment = earlier
 	return o.stateAt(ctx, f, opts, earlier.Revision)
@@ -77,7 +87,7 @@ func (o *UndoOptions) findState(ctx context.Context, f *snapshot.File, opts kube
 // searchForMissing handles a state s that lacks an object which an argument names; notFound is the error for that
 // object. It returns the last moment before the deletion, or else an error, because undo cannot restore from s.
 func (o *UndoOptions) searchForMissing(ctx context.Context, f *snapshot.File, opts kubeobject.Options, s undo.Snapshot, want undo.Selection, notFound error) (*undo.Moment, error) {
-	m, err := s.Before(ctx, want)
+	m, err := o.before(ctx, s, want)
 	switch {
 	case isNotInHistory(err):
 		if o.live || errors.Is(err, undo.ErrForgotten) { // an older backup may have the object
@@ -99,7 +109,7 @@ func (o *UndoOptions) searchForMissing(ctx context.Context, f *snapshot.File, op
 // restore from, or nil to restore from s. It adds a warning if it keeps s despite a deletion.
 func (o *UndoOptions) searchIfNeeded(ctx context.Context, f *snapshot.File, opts kubeobject.Options, s undo.Snapshot, want undo.Selection) (*undo.Moment, error) {
 	revisionGiven := o.Revision > 0
-	equalsCluster := o.live && !revisionGiven // s was just saved, so it contains the mistake that is to be undone
+	equalsCluster := o.equalsCluster()
 	if !equalsCluster {
 		usable, err := o.isUsable(s, want)
 		if err != nil {
@@ -110,7 +120,7 @@ func (o *UndoOptions) searchIfNeeded(ctx context.Context, f *snapshot.File, opts
 		}
 	}
 
-	m, err := s.Before(ctx, want)
+	m, err := o.before(ctx, s, want)
 	if isNotInHistory(err) {
 		compacted := errors.Is(err, undo.ErrForgotten)
 		switch {
@@ -140,6 +150,17 @@ func (o *UndoOptions) searchIfNeeded(ctx context.Context, f *snapshot.File, opts
 		return nil, nil
 	}
 	return &m, nil
+}
+
+// equalsCluster reports whether the newest state was just saved and is to be searched, because it contains the mistake.
+func (o *UndoOptions) equalsCluster() bool { return o.live && o.Revision == 0 }
+
+// before returns the last moment before the deletion or the change that the user wants to undo.
+func (o *UndoOptions) before(ctx context.Context, s undo.Snapshot, want undo.Selection) (undo.Moment, error) {
+	if o.equalsCluster() {
+		return s.BeforeMistake(ctx, want)
+	}
+	return s.Before(ctx, want)
 }
 
 // isUsable reports whether undo can restore from s without searching the history: s has a selected object that is

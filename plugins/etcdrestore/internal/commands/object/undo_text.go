@@ -71,6 +71,10 @@ func (r *undoReport) Words() string {
 	r.printEarlier(&p)
 	r.printNext(&p)
 	r.printRest(&p)
+	if r.RepairCommand != "" {
+		p.Section("The last change only restored an earlier state. If it was the mistake:")
+		p.Command(r.RepairCommand)
+	}
 	return p.String()
 }
 
