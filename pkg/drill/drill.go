@@ -4,19 +4,17 @@
 package drill
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
-	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
@@ -24,7 +22,7 @@ import (
 )
 
 var (
-	// ErrEtcd is returned if the separate etcd is missing or does not start.
+	// ErrEtcd is returned if the separate etcd is missing, does not start, or does not answer in time.
 	ErrEtcd = errors.New("the temporary etcd")
 	// ErrDiffers is returned if the separate etcd has other data than the snapshot.
 	ErrDiffers = errors.New("the restored etcd does not hold the same data as the snapshot")
@@ -78,10 +76,12 @@ func Run(ctx context.Context, cfg Config) (out Outcome, err error) {
 	}
 
 	data := filepath.Join(dir.Path, "data")
-	_, err = restore.Run(ctx, restore.Config{
+	plan, err := restore.Run(ctx, restore.Config{
 		Path: cfg.Snapshot, Cluster: cluster, Targets: []restore.Target{{Member: member, DataDir: data}},
 		Bump:     restore.Bump{Mode: restore.BumpBy}, // restore exactly the revision of the snapshot
 		Progress: cfg.Progress,
+
+		ResetAuth: true, // the test has no password, and other users cannot reach this etcd
 	})
 	if err != nil {
 		return out, err
@@ -92,6 +92,11 @@ func Run(ctx context.Context, cfg Config) (out Outcome, err error) {
 	if err != nil {
 		return out, err
 	}
+
+	limit := timeLimit(plan.Snapshot.Size)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, hint.New(fmt.Errorf("%w has not served the data within %s", ErrEtcd, limit),
+		"check that %s is etcd 3.5 or later, and that the disk of TMPDIR is not overloaded", hint.Path(program)))
+	defer cancel()
 
 	begun = time.Now()
 	server, err := start(ctx, program, dir.Path, data)
@@ -109,7 +114,7 @@ func Run(ctx context.Context, cfg Config) (out Outcome, err error) {
 
 	got, err := server.client.HashKV(ctx, server.endpoint, want.Revision)
 	if err != nil {
-		return out, err
+		return out, cmp.Or(context.Cause(ctx), err)
 	}
 	if got.Hash != want.Hash {
 		return out, fmt.Errorf("%w: at revision %d its hash is %08x, not %08x", ErrDiffers, want.Revision, got.Hash, want.Hash)
@@ -121,68 +126,10 @@ func Run(ctx context.Context, cfg Config) (out Outcome, err error) {
 	return out, nil
 }
 
-const (
-	member  = "drill"
-	peerURL = "http://localhost:2380" // no process uses it
-)
-
-// server is an etcd that only this process can reach, because its sockets are files.
-type server struct {
-	cmd      *exec.Cmd
-	ended    chan struct{}
-	err      error // with which the process has ended
-	output   *bytes.Buffer
-	client   *etcdclient.Client
-	endpoint string
-}
-
-func start(ctx context.Context, program, dir, data string) (*server, error) {
-	socket := func(name string) string { return "unix://" + filepath.Join(dir, name) }
-	s := &server{ended: make(chan struct{}), output: &bytes.Buffer{}, endpoint: socket("c")}
-	s.cmd = exec.CommandContext(ctx, program, "--name", member, "--data-dir", data, "--initial-cluster", member+"="+peerURL,
-		"--listen-client-urls", s.endpoint, "--advertise-client-urls", "http://localhost:2379", "--listen-peer-urls", socket("p"),
-		"--log-level", "error")
-	s.cmd.Stdout = s.output
-	s.cmd.Stderr = s.output
-	s.cmd.Env = []string{} // etcd does not start if both a variable and a flag set the same option
-
-	if err := s.cmd.Start(); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrEtcd, err)
-	}
-	go func() { defer close(s.ended); s.err = s.cmd.Wait() }()
-
-	var err error
-	if s.client, err = etcdclient.Dial(ctx, etcdclient.Config{Endpoints: []string{s.endpoint}}); err != nil {
-		s.stop()
-		return nil, err
-	}
-	return s, nil
-}
-
-// await waits until the etcd is ready.
-func (s *server) await(ctx context.Context) (etcdclient.MemberStatus, error) {
-	for {
-		if status := s.client.Members(ctx)[0]; status.Err == nil && status.Leader != 0 {
-			return status, nil
-		}
-		select {
-		case <-s.ended:
-			output, _, _ := strings.Cut(strings.TrimSpace(s.output.String()), "\n") // a usage text may follow
-			return etcdclient.MemberStatus{}, hint.New(fmt.Errorf("%w exited: %w: %s", ErrEtcd, s.err, output), "use etcd 3.5 or later: --etcd FILE")
-		case <-ctx.Done():
-			return etcdclient.MemberStatus{}, ctx.Err()
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
-}
-
-// stop kills the etcd, whose data is not needed any more.
-func (s *server) stop() {
-	if s.client != nil {
-		_ = s.client.Close()
-	}
-	_ = s.cmd.Process.Kill() // it may have ended
-	<-s.ended
+// timeLimit returns how long etcd may take to start and to compute its hash. Each of the two reads the whole database.
+func timeLimit(size int64) time.Duration {
+	const slowDisk = 2 << 20 // bytes per second
+	return 45*time.Second + time.Duration(size/slowDisk)*time.Second
 }
 
 // contents returns the hash and the number of keys of the snapshot.
