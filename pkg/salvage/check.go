@@ -1,6 +1,7 @@
 package salvage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,11 +51,12 @@ func (d *database) checkLog(ctx context.Context, m *member) error {
 	defer f.Close()
 
 	for _, piece := range m.pieces {
-		from, err := logcheck.Compare(ctx, f, m.dir.WALDir, repair.Since(piece, m.appliedFrom))
+		compared, err := logcheck.Compare(ctx, f, m.dir.WALDir, repair.Since(piece, m.appliedFrom))
 		if err != nil {
 			return err
 		}
-		if from > 0 && (d.comparedFrom == 0 || from < d.comparedFrom) {
+		d.origin.Doubt = cmp.Or(d.origin.Doubt, compared.Doubt)
+		if from := compared.From; from > 0 && (d.comparedFrom == 0 || from < d.comparedFrom) {
 			d.comparedFrom = from
 		}
 	}

@@ -139,7 +139,7 @@ func (e *election) useBase(ctx context.Context, path string) error {
 }
 
 func badBase(err error) error {
-	return hint.New(fmt.Errorf("the base: %w", err), "give another snapshot of this cluster, written by any save command")
+	return hint.New(fmt.Errorf("the base: %w", err), "give another snapshot of this cluster, written by any save command, or omit --base")
 }
 
 // overlap is the maximum number of entries that are compared with the end of the base.

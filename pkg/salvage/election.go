@@ -25,6 +25,8 @@ type election struct {
 	base     *database // on which the user wants to replay the log; nil: use the best one
 	unproven bool      // the log has no changes that are also in the base, so that they cannot be compared
 
+	needless *needlessBase // the user's base, if the log is replayed on another database; nil: it is not
+
 	baseIsOwn bool   // the user's base is damaged, and replaces the missing db of the only member
 	filtered  string // why the winner's log lacks the keys of its cluster; "": nothing shows that
 
@@ -272,7 +274,7 @@ func (e *election) needs(cfg Config, r *Report) []Need {
 	if e.winner.dbErr != nil && e.base == nil {
 		needs = append(needs, NeedBase)
 	}
-	if e.repaired.isMixture() && !cfg.AllowDataLoss {
+	if (e.repaired.isMixture() || e.doubted() != nil) && !cfg.AllowDataLoss {
 		needs = append(needs, NeedDataLoss)
 	}
 	if r.Lost != nil && !cfg.AllowPartial {
@@ -297,6 +299,9 @@ func (e *election) missingDecision(cfg Config, r *Report) error {
 		return hint.New(fmt.Errorf("no database matches the WAL of %s: %w", e.winner.Dir, e.winner.dbErr),
 			"give a snapshot of this cluster that the WAL reaches back to: %s", command)
 	case NeedDataLoss:
+		if e.repaired == nil {
+			return e.doubtNeedsConsent(cfg, command)
+		}
 		return e.repaired.needsConsent(command)
 	case NeedPartial:
 		return hint.New(e.partial(r), "add the directories of other members, or salvage only what can be read: %s", command)
@@ -368,5 +373,5 @@ func (e *election) checkUsable() error {
 		return badBase(e.base.dbErr)
 	}
 	return hint.New(fmt.Errorf("the base: %w", e.winner.dbErr),
-		"give another snapshot of this cluster, or the directories of more members")
+		"give another snapshot of this cluster, or the directories of more members, or omit --base")
 }

@@ -3,8 +3,10 @@ package salvage
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
 	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
@@ -123,19 +125,37 @@ func (e *election) noteLaterWrites(ctx context.Context, furthest *member) (err e
 	return nil
 }
 
-// uncompared returns the report for a result that is only the winner's db, if neither the log nor another db confirms
-// it. Otherwise it returns nil.
-func (e *election) uncompared() *schema.Loss {
+// doubted returns the report for a result whose intact database may have been replaced, or differs from another one.
+// Otherwise it returns nil.
+func (e *election) doubted() *schema.Loss {
 	w := e.winner
 	switch {
 	case e.repaired != nil:
 		return nil
 	case w.recreated != nil && w.db == w.own.db:
 		return w.recreated
-	case w.origin.Doubt != "":
-		return w.origin.Loss(w.revision)
-	case e.equalDBs > 0, w.applied() <= w.log.LastIndex:
-		return nil
+	case w.origin.Doubt == "" && e.dispute != "" && w.dbErr == nil:
+		return repair.Origin{Doubt: "the databases of the members differ, and it is unknown which one is right"}.Loss(w.revision)
+	}
+	return w.origin.Loss(w.revision)
+}
+
+// doubtNeedsConsent returns the error for a doubted result. accept is the command that writes it.
+func (e *election) doubtNeedsConsent(cfg Config, accept hint.Command) error {
+	err := fmt.Errorf("%.0wthe result would be partial: %s", snapshot.ErrCorrupt, strings.Join(e.doubted().Doubts, "; "))
+	err = reason.With(err, reason.DataLoss)
+	if w := e.winner; logcheck.SinceEmpty(w.log) {
+		return hint.New(err, "if the database was replaced, use only the WAL: %s\nto keep the database: %s", w.logOnlyCommand(cfg), accept)
+	}
+	return hint.New(err, "add the directories of other members, or a snapshot as --base, or accept this result: %s", accept)
+}
+
+// uncompared returns the report for a result that is doubted, or that is only the winner's db, if neither the log nor another db
+// confirms it. Otherwise it returns nil.
+func (e *election) uncompared() *schema.Loss {
+	w := e.winner
+	if loss := e.doubted(); loss != nil || e.repaired != nil || e.equalDBs > 0 || w.applied() <= w.log.LastIndex {
+		return loss
 	}
 	return repair.Uncompared(w.facts, w.revision, w.log.LastIndex)
 }

@@ -159,7 +159,7 @@ func (e *election) report(cfg Config) *Report {
 		}
 	}
 
-	hasAllEntries := r.Majority && r.AppliedIndex == last
+	hasAllEntries := r.Majority && r.AppliedIndex == last && !e.baseIsAhead()
 	trustedDB := e.winner.dbErr == nil && e.dispute == ""
 	r.Complete = hasAllEntries && trustedDB && !r.V2Keys && r.Loss == nil
 
@@ -300,6 +300,7 @@ func (e *election) notes(cfg Config) []string {
 	if w := e.winner; logcheck.SinceEmpty(w.log) && (w.origin.Doubt != "" || w.origin.Unrelated) {
 		notes = append(notes, "if the database was replaced, use only the WAL: "+w.logOnlyCommand(cfg).String())
 	}
+	notes = append(notes, e.needlessNotes()...)
 	if e.filtered != "" {
 		notes = append(notes, e.filtered)
 	}

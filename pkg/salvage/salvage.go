@@ -106,7 +106,7 @@ func prepare(ctx context.Context, cfg Config) (*election, error) {
 		return &election{}, fmt.Errorf("%w: the tail can be included or committed, not %q", ErrConfig, cfg.Tail)
 	}
 
-	e, err := elect(ctx, cfg)
+	e, err := electBest(ctx, cfg)
 	if err == nil {
 		err = e.checkFiltered(ctx)
 	}
@@ -115,6 +115,9 @@ func prepare(ctx context.Context, cfg Config) (*election, error) {
 	}
 	if err == nil {
 		err = e.checkShift(ctx, cfg)
+	}
+	if err == nil {
+		err = e.checkWholeLog(ctx, cfg)
 	}
 	if err == nil && e.needsRepair() {
 		err = e.repair(ctx, cfg)

@@ -44,7 +44,7 @@ later writes that it finds, although writes between them may be missing.
 
 If you have snapshots taken since the last restore, give the newest as --base.
 If it was saved from a member, and the WAL reaches back to it, it replaces the
-database. Otherwise it only fills holes in the damaged database.
+database. Otherwise it only fills holes, if the database is damaged.
 
 With --dry-run, the exit code is 0 even if the output lists required flags.`,
 		Example: `  # Two of three disks survived: they are a majority
@@ -113,7 +113,7 @@ func (o *SalvageOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringArrayVar(&o.WALDirs, "wal-dir", nil, "WAL `DIR`, one for each data directory, in the same order")
 	fs.StringVar(&o.Tail, "tail", "", "`ENTRIES` to keep: include (the whole WAL) or committed (only entries that are known to be committed)")
 	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "use a damaged WAL up to the damage")
-	fs.BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "use what is left of a database that cannot be repaired completely")
+	fs.BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "use a database that cannot be repaired completely, or may have been replaced")
 	fs.BoolVar(&o.KeepAlarms, "keep-alarms", false, "keep active alarms")
 	fs.BoolVar(&o.DryRun, "dry-run", false, "only show which directory would be used, and why")
 }

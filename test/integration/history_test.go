@@ -44,8 +44,8 @@ func TestGoesOnAsBefore(t *testing.T) {
 		stop()
 		c.Kill(t)
 
-		// Salvage cannot use a state of an archive, because its position in etcd's log is unknown.
-		if got := command(t.Context(), nil, "salvage", c.Members[0].DataDir, "-o", filepath.Join(dir, "none.db"), "--base", archive); got.code != 2 || !strings.Contains(got.err, "hint:") {
+		// Salvage cannot replay the log on a state of an archive, because its position in that log is unknown. It uses the database.
+		if got := command(t.Context(), nil, "salvage", c.Members[0].DataDir, "-o", filepath.Join(dir, "based.db"), "--base", archive); got.code != 0 || !strings.Contains(got.out, "not replayed on the base") {
 			t.Errorf("salvage with an archive as its base: %+v", got)
 		}
 

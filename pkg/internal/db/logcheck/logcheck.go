@@ -31,20 +31,27 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
+// Result describes a database that does not contradict its log.
+type Result struct {
+	// From is the revision from which on the values were compared, or 0 if the log provably covers none. Callers treat these
+	// values as confirmed, and skip other checks of them.
+	From int64
+	// Doubt is why the database may lack acknowledged writes, although it is the one that etcd has served; "": none.
+	Doubt string
+}
+
 // Compare returns an error that wraps [snapshot.ErrCorrupt] if db contradicts the log in walDir, of which log is the
-// summary. Otherwise it returns the revision from which on it has compared the values, or 0 if the log provably covers
-// none. Callers treat these values as confirmed, and skip other checks of them.
-// Compare needs memory for each key and each record, but not for the values.
+// summary. It needs memory for each key and each record, but not for the values.
 //
 // If the log lacks the last entry that db has applied, Compare only checks that the records fit each other.
-func Compare(ctx context.Context, db *snapshot.File, walDir string, log *datadir.Info) (from int64, err error) {
+func Compare(ctx context.Context, db *snapshot.File, walDir string, log *datadir.Info) (Result, error) {
 	facts, err := db.Facts()
 	if err != nil {
-		return 0, err
+		return Result{}, err
 	}
 	view, err := db.Keyspace()
 	if err != nil {
-		return 0, err
+		return Result{}, err
 	}
 
 	return Database{
@@ -69,10 +76,10 @@ type Database struct {
 }
 
 // Compare is like the function [Compare].
-func (db Database) Compare(ctx context.Context, walDir string, log *datadir.Info) (from int64, err error) {
+func (db Database) Compare(ctx context.Context, walDir string, log *datadir.Info) (Result, error) {
 	final, err := readState(db)
 	if err != nil {
-		return 0, err
+		return Result{}, err
 	}
 
 	var broken error
@@ -80,7 +87,7 @@ func (db Database) Compare(ctx context.Context, walDir string, log *datadir.Info
 		broken = fmt.Errorf("%.0w%s contradicts itself: %w", snapshot.ErrCorrupt, db.Name, final.broken)
 	}
 	if _, _, covered := log.Entry(db.Facts.ConsistentIndex); !covered {
-		return 0, broken
+		return Result{}, broken
 	}
 
 	c := newComparison(final)
@@ -90,50 +97,50 @@ func (db Database) Compare(ctx context.Context, walDir string, log *datadir.Info
 
 	if db.Facts.Auth.Enabled {
 		if err := read(ctx, walDir, log, db.Facts.ConsistentIndex, c.refusals.addPeriod); err != nil {
-			return 0, err
+			return Result{}, err
 		}
 	}
 	if err := read(ctx, walDir, log, db.Facts.ConsistentIndex, c.add); err != nil {
-		return 0, err
+		return Result{}, err
 	}
 
 	c.addReachedLeases()
-	from, err = c.check(db, SinceEmpty(log))
+	result, err := c.check(db, SinceEmpty(log))
 	if err != nil {
-		return 0, fmt.Errorf("%.0w%s contradicts the WAL: %w", snapshot.ErrCorrupt, db.Name, err)
+		return Result{}, fmt.Errorf("%.0w%s contradicts the WAL: %w", snapshot.ErrCorrupt, db.Name, err)
 	}
 
 	if broken != nil {
-		return 0, broken
+		return Result{}, broken
 	}
-	return from, c.checkVanished(db, from)
+	return result, c.checkVanished(db, result.From)
 }
 
-// check returns the first contradiction between db and the entries that were added. If there is none, it returns the
-// first revision whose values it has compared, or 0.
-func (c *comparison) check(db Database, sinceEmpty bool) (from int64, err error) {
+// check returns the first contradiction between db and the entries that were added.
+func (c *comparison) check(db Database, sinceEmpty bool) (Result, error) {
 	proven, err := c.checkChanges()
 	if err != nil {
-		return 0, err
+		return Result{}, err
 	}
-	from, err = c.checkValues(proven, sinceEmpty)
+	from, err := c.checkValues(proven, sinceEmpty)
 	if err != nil {
-		return 0, err
+		return Result{}, err
 	}
 
 	if err := c.checkExpiring(); err != nil {
-		return 0, err
+		return Result{}, err
 	}
-	if err := c.checkRepeated(proven); err != nil {
-		return 0, err
+	doubt, err := c.checkRepeated(proven)
+	if err != nil {
+		return Result{}, err
 	}
 	if err := c.checkAuth(db.AuthIndex); err != nil {
-		return 0, err
+		return Result{}, err
 	}
 	if err := c.checkMarks(db, from); err != nil {
-		return 0, err
+		return Result{}, err
 	}
-	return from, nil
+	return Result{from, doubt}, nil
 }
 
 // SinceEmpty reports whether a log contains every entry since its cluster was created without data. The log

@@ -50,7 +50,12 @@ type Origin struct {
 	Unrelated bool
 	// MayShift is set if only a replay shows whether the revisions fit those that clients have seen: see [ShiftDoubt].
 	MayShift bool
+	// Restarted is set if a new term has begun after the first write of the log, so that etcd may have applied it to another database.
+	Restarted bool
 }
+
+// DoubtKeys notes that the database has other keys than the whole log writes.
+func (o *Origin) DoubtKeys() { o.Doubt = mayBeReplaced + "the WAL alone leads to other keys" }
 
 // ReadOrigin compares the database at path, whose consistent index is applied, with the beginning of a log.
 func ReadOrigin(ctx context.Context, path string, log *Log, applied uint64) (origin Origin, err error) {
@@ -71,7 +76,8 @@ func ReadOrigin(ctx context.Context, path string, log *Log, applied uint64) (ori
 
 	appliedWrites, _ := slices.BinarySearch(writes, applied+1)
 	tied := appliedWrites >= fewWrites && applied <= log.Info.LastIndex
-	if tied && !log.restartsAfter(writes[len(writes)-1]) {
+	restarted := log.restartsAfter(writes[0])
+	if tied && !restarted {
 		return origin, nil
 	}
 
@@ -85,6 +91,11 @@ func ReadOrigin(ctx context.Context, path string, log *Log, applied uint64) (ori
 		}
 		return nil
 	})
+
+	if usedSince := tied && !log.restartsAfter(writes[len(writes)-1]); usedSince {
+		origin = Origin{MayShift: origin.MayShift} // logcheck finds the other signs
+	}
+	origin.Restarted = restarted
 	return origin, err
 }
 
@@ -139,7 +150,7 @@ func (r *Remains) origin(at *root) Origin {
 		return Origin{Doubt: mayBeReplaced + "it has keys, but the WAL begins without any", Foreign: replaced}
 	case appliedNone && !beganEmpty && replaced:
 		return Origin{Doubt: mayBeReplaced + "it has none of its writes, and is older than its raft snapshot"}
-	case appliedNone, log.restartsAfter(log.writes[len(log.writes)-1]): // etcd may have applied the log at that start
+	case appliedNone, log.restartsAfter(log.writes[0]): // etcd may have applied the log at a start
 		return Origin{MayShift: len(records) > 0 && r.expectsShifted(log.last, nil)}
 	}
 	return Origin{}
@@ -191,9 +202,9 @@ const mayBeReplaced = "the database may have been replaced, and have another his
 // shiftDoubt describes the finding of expectsShifted.
 const shiftDoubt = mayBeReplaced + "the last updates expect revisions that their keys never had"
 
-// expectsShifted reports whether the updates up to an entry end with several that expect revisions which their keys have
-// neither on any page nor in replayed. If a log is applied to another database than its own, its writes get other
-// revisions than those that clients have seen.
+// expectsShifted reports whether the updates up to an entry, or those of an earlier term, end with several that expect
+// revisions which their keys have neither on any page nor in replayed. If a log is applied to another database than its
+// own, its writes get other revisions than those that clients have seen.
 func (r *Remains) expectsShifted(upTo uint64, replayed map[position]change) bool {
 	logged := map[update]bool{} // by each revision of each key
 	for rec := range r.records() {
@@ -206,7 +217,14 @@ func (r *Remains) expectsShifted(upTo uint64, replayed map[position]change) bool
 	}
 
 	missed := map[int64]bool{}
+	var lastTerm uint64
 	for _, u := range r.log.updates {
+		term, _ := r.log.Info.TermOf(u.index)
+		if term > lastTerm && len(missed) >= minUnreached { // after a restart, clients read the shifted revisions
+			return true
+		}
+		lastTerm = term
+
 		byLog, had := logged[update{key: u.key, expected: u.expected}]
 		switch {
 		case u.index > upTo:

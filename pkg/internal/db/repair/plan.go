@@ -301,7 +301,7 @@ func (p *Plan) confirmedUpTo() uint64 {
 func (p *Plan) knowsRefusals() bool { return p.log.changesIn(p.confirmedUpTo(), p.lastRule) == 0 }
 
 // compare returns an error that wraps [snapshot.ErrCorrupt] if the plan contradicts the log.
-func (p *Plan) compare(ctx context.Context) (err error) {
+func (p *Plan) compare(ctx context.Context) error {
 	if p.log.Log == nil {
 		return nil
 	}
@@ -331,7 +331,11 @@ func (p *Plan) compare(ctx context.Context) (err error) {
 		}
 	}
 
-	p.ComparedFrom, err = db.Compare(ctx, p.log.Dir, p.log.Info)
+	compared, err := db.Compare(ctx, p.log.Dir, p.log.Info)
+	p.ComparedFrom = compared.From
+	if compared.Doubt != "" {
+		p.doubt("%s", compared.Doubt)
+	}
 	return err
 }
 

@@ -82,11 +82,11 @@ func checkNotRestored(ctx context.Context, db *snapshot.File, log *Log) error {
 
 // checkWith compares a database whose structure is intact with a log that has no damage.
 func checkWith(ctx context.Context, db *snapshot.File, log *Log) error {
-	comparedFrom, err := logcheck.Compare(ctx, db, log.Dir, log.Info)
+	compared, err := logcheck.Compare(ctx, db, log.Dir, log.Info)
 	if err != nil {
 		return err
 	}
-	if err := CheckPages(ctx, db, log, comparedFrom); err != nil {
+	if err := CheckPages(ctx, db, log, compared.From); err != nil {
 		return err
 	}
 

@@ -1,0 +1,66 @@
+package salvage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+)
+
+// electBest is elect. If the log cannot be replayed on the user's base, or only in part, it prefers a member's database
+// that leads further. A base that contradicts the log remains an error.
+func electBest(ctx context.Context, cfg Config) (*election, error) {
+	based, err := elect(ctx, cfg)
+	if err != nil || based.base == nil {
+		return based, err
+	}
+
+	why := based.winner.dbErr
+	if errors.Is(why, ErrConflict) || why == nil && based.lost() == nil {
+		return based, nil
+	}
+
+	cfg.Base = ""
+	plain, err := elect(ctx, cfg)
+	if err != nil || plain.winner.dbErr != nil || why == nil && plain.lost() != nil {
+		plain.close()
+		return based, ctx.Err()
+	}
+
+	if why == nil {
+		why = errors.New("the WAL is damaged after it")
+	}
+	plain.needless = &needlessBase{*based.base, why}
+	based.close()
+	return plain, nil
+}
+
+// needlessBase is a base on which the log is not replayed, because a member's database is better.
+type needlessBase struct {
+	database
+	why error
+}
+
+// baseIsAhead reports whether the unused base has writes that the winner's database and log lack.
+func (e *election) baseIsAhead() bool {
+	b := e.needless
+	if b == nil {
+		return false
+	}
+	_, last := e.winner.last()
+	highest := e.winner.revision
+	if b.applied() <= last {
+		highest += int64(last - e.winner.applied()) // an entry creates one revision at most
+	}
+	return b.revision > highest
+}
+
+// needlessNotes returns why the base is not used, if so.
+func (e *election) needlessNotes() (notes []string) {
+	if b := e.needless; b != nil {
+		notes = append(notes, fmt.Sprintf("the WAL is not replayed on the base, which is not needed: %v", b.why))
+	}
+	if e.baseIsAhead() {
+		notes = append(notes, fmt.Sprintf("the base has revision %d, and may be newer than the result: unless it is from before a restore, restore it instead", e.needless.revision))
+	}
+	return notes
+}
