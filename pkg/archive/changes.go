@@ -64,6 +64,7 @@ func (r *Recorder) Begin(from Link, since time.Time) error {
 	r.changes.To = from
 	r.changes.Since = since
 	r.changes.Until = since
+	r.changes.Users = nil
 	r.advance(since)
 
 	r.recent.begin(from.Revision)
@@ -136,6 +137,9 @@ func (r *Recorder) compress() error {
 func (r *Recorder) advance(now time.Time) {
 	r.clock = later(r.clock, now.UTC().Truncate(time.Millisecond))
 }
+
+// SetUsers records the users that the cluster had after all changes of the segment. nil: they are unknown.
+func (r *Recorder) SetUsers(u *Users) { r.changes.Users = u }
 
 // Size returns how many bytes have been recorded since Begin, before compression.
 func (r *Recorder) Size() int { return r.raw }

@@ -266,6 +266,15 @@ func (d *database) grant() error {
 	return d.commit()
 }
 
+// enableAuth enables authentication as etcd does, without raising the revision of users and roles.
+func (d *database) enableAuth() error {
+	b, err := d.bucket(schema.AuthBucket)
+	if err != nil {
+		return err
+	}
+	return errors.Join(b.Put([]byte(schema.AuthEnabledKey), []byte{1}), d.commit())
+}
+
 // finish completes the file. It removes the unused space that bbolt has allocated after the last page.
 func (d *database) finish() error {
 	if err := d.grant(); err != nil { // the database may not be open, or may have a transaction for which Close waits

@@ -90,7 +90,11 @@ func (r recaller) once(ctx context.Context) (*Past, error) {
 
 	past.State.Highest = Highest(r.listed)
 	past.Scheduled = past.standsAlone(line)
-	if err := r.check(ctx, past); err != nil {
+	err = r.check(ctx, past)
+	if err == nil && !r.history {
+		err = r.chooseUsers(ctx, past)
+	}
+	if err != nil {
 		past.Close()
 		return nil, err
 	}
@@ -110,6 +114,7 @@ func (r recaller) check(ctx context.Context, past *Past) (err error) {
 	switch {
 	case m == Moment{}:
 		past.Newer, err = r.newer(ctx, past)
+		past.Rival = slices.ContainsFunc(r.listed, func(l *Line) bool { return l.Name == past.Newer })
 	case !past.Last || !m.Time.After(past.State.Until):
 	case past.folder.thinned && m.Time.Sub(past.folder.Taken) <= time.Second: // status rounds the time of a snapshot up
 		past.Thinned = true

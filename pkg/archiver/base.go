@@ -162,8 +162,13 @@ func (a *archiver) examine(ctx context.Context, s *saving, as statemachine.Exami
 		return statemachine.Failed{Err: err}
 	}
 
+	auth, err := authOf(file, facts)
+	if err != nil {
+		return statemachine.Failed{Err: err}
+	}
+
 	taken := statemachine.Examined{Base: archive.Base{
-		Line: as.Line, Follows: as.Folder, Taken: s.at, Member: s.member, Users: facts.Auth.Revision,
+		Line: as.Line, Follows: as.Folder, Taken: s.at, Member: s.member, Users: facts.Auth.Revision, Auth: auth,
 		HashKV: hash.Hash, Compacted: max(hash.CompactRevision, 1), // an empty etcd has revision 1
 	}}
 	if as.Line != "" {

@@ -30,6 +30,7 @@ type archiver struct {
 	member  member // the connected member
 	reached moment // newest revision when it was connected
 	leases  *leases
+	checked usersCheck
 
 	connection *scope // requests to the member, and the watch
 	upload     *scope // upload of a snapshot
@@ -54,6 +55,26 @@ type archiver struct {
 type moment struct {
 	revision int64
 	at       time.Time
+}
+
+// usersCheck contains the users that the cluster had after a revision.
+type usersCheck struct {
+	users    *archive.Users // nil: unknown
+	revision int64
+}
+
+// after returns the users if they were read after a revision, and otherwise nil.
+func (c usersCheck) after(revision int64) *archive.Users {
+	if revision > c.revision {
+		return nil
+	}
+	return c.users
+}
+
+// answered is the event for the result of Ask.
+type answered struct {
+	is    statemachine.Answered
+	users *archive.Users // read after the revision; nil: unknown
 }
 
 // scope is a group of work that ends together. Results that arrive after its end are ignored.
@@ -196,6 +217,13 @@ func (a *archiver) handle(ctx context.Context, e statemachine.Event) {
 		a.member = came.member
 		a.leases = newLeases(came.member, a.background)
 		a.reached = moment{came.is.Revision, a.clock.now()}
+		a.checked = usersCheck{}
+		e = came.is
+	case answered:
+		a.checked = usersCheck{came.users, max(came.is.Revision, a.at.Revision)}
+		if came.users != nil && came.is.Revision > 0 { // an archiver that may not read gets no snapshot either
+			a.handle(ctx, statemachine.UsersRead{Users: *came.users})
+		}
 		e = came.is
 	case retry:
 		a.Listener.Trouble(came.err)
@@ -254,7 +282,7 @@ func (a *archiver) do(ctx context.Context, action statemachine.Action) statemach
 			if answer.Revision, err = member.newest(ctx); err != nil && ctx.Err() == nil {
 				a.Listener.Trouble(fmt.Errorf("%w: %w", ErrStore, err)) // without an answer, it is unknown whether all changes are recorded
 			}
-			return answer
+			return answered{answer, member.users(ctx)}
 		})
 	case statemachine.TakeBase:
 		return a.takeBase(d.After)
@@ -509,10 +537,12 @@ func (a *archiver) cut(ctx context.Context, until time.Time) statemachine.Event 
 	a.leases.finishFile(ctx)
 	var written statemachine.Written
 	for _, track := range a.tracks() {
-		if track.hasNothingNew(until) {
+		users := a.checked.after(track.end().Revision)
+		if track.hasNothingNew(until, users) {
 			continue
 		}
 
+		track.setUsers(users)
 		name, object, err := track.recorder.Finish(until, a.leases.granted)
 		if err == nil {
 			err = errors.Join(a.spool.add(track.path()+"/"+name, object), track.next(name))
@@ -521,7 +551,9 @@ func (a *archiver) cut(ctx context.Context, until time.Time) statemachine.Event 
 			return statemachine.RecordingFailed{Err: fmt.Errorf("%w: %w", ErrSpool, err)}
 		}
 
-		if track != a.live {
+		if track == a.live {
+			a.ownSegments = append(a.ownSegments, name)
+		} else {
 			track.beforeBase = append(track.beforeBase, name)
 		}
 		written = statemachine.Written{Name: name, Size: int64(len(object)), Remains: track.recorder.Remains()}
@@ -530,7 +562,6 @@ func (a *archiver) cut(ctx context.Context, until time.Time) statemachine.Event 
 	if written.Name == "" {
 		return nil
 	}
-	a.ownSegments = append(a.ownSegments, written.Name)
 	return written
 }
 
@@ -555,10 +586,9 @@ func (a *archiver) remember() error {
 	return err
 }
 
-// inspect checks in the background whether another archiver writes, whether the archive still has the current
-// base and its segments, and whether users or roles have changed.
+// inspect checks in the background whether another archiver writes, and whether the archive still has the current
+// base and its segments.
 func (a *archiver) inspect() {
-	member := a.member
 	mine := a.ownSegments
 	if a.live == nil || len(mine) < 2 {
 		return
@@ -567,7 +597,7 @@ func (a *archiver) inspect() {
 	at := &archive.Head{Line: a.live.line, Folder: a.live.folder}
 	a.ownSegments = mine[len(mine)-1:]
 	a.start(a.connection, func(ctx context.Context) statemachine.Event {
-		around := statemachine.Inspected{Users: member.users(ctx)}
+		var around statemachine.Inspected
 		stored := slices.DeleteFunc(slices.Clone(mine[1:]), func(name string) bool { return a.spool.isWaiting(at.Line + "/" + at.Folder + "/" + name) })
 		others, err := a.Archive.Since(ctx, at, mine[0])
 		if err != nil {

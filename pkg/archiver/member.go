@@ -39,8 +39,8 @@ type member interface {
 	// log returns the ID of the cluster, and the highest possible difference between the Raft index and the
 	// revision.
 	log(ctx context.Context) (cluster string, ahead int64, err error)
-	// users returns the revision of users and roles, or 0 if it is unknown.
-	users(ctx context.Context) uint64
+	// users returns the state of users, roles and authentication, or nil if it is unknown.
+	users(ctx context.Context) *archive.Users
 	// granted returns the TTL of a lease in seconds.
 	granted(ctx context.Context, lease int64) (int64, error)
 	// serves returns an error unless the member has a key at revision at, and the key's last change was at
@@ -169,6 +169,9 @@ type etcdMember struct {
 	revision int64       // newest revision when it was chosen
 	begun    archive.Log // Raft log when it was chosen
 	proxied  bool        // the watch goes through a proxy, which may continue it with another cluster
+
+	stable       archive.Users // cannot change without a new revision of users and roles; zero: none
+	lastRevision uint64        // of users and roles
 }
 
 func (m *etcdMember) endpoint() string { return m.status.Endpoint }
@@ -240,17 +243,6 @@ func (m *etcdMember) granted(ctx context.Context, lease int64) (int64, error) {
 		return 0, err
 	}
 	return answer.GrantedTTL, nil
-}
-
-// users works with etcd 3.5 and later. Earlier servers do not return the revision.
-func (m *etcdMember) users(ctx context.Context) uint64 {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	status, err := m.client.AuthStatus(ctx)
-	if err != nil {
-		return 0
-	}
-	return status.AuthRevision
 }
 
 func (m *etcdMember) watch(ctx context.Context, after int64) (read func(context.Context, chan<- transaction) error, err error) {

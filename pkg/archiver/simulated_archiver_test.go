@@ -160,11 +160,11 @@ func (a *simulatedArchiver) newest(context.Context) (int64, error) {
 	return a.etcd.now.revision, nil
 }
 
-func (a *simulatedArchiver) users(context.Context) uint64 {
+func (a *simulatedArchiver) users(context.Context) *archive.Users {
 	if !a.etcd.reachable() {
-		return 0
+		return nil
 	}
-	return a.etcd.users
+	return &archive.Users{Revision: a.etcd.users}
 }
 
 func (a *simulatedArchiver) log(context.Context) (cluster string, ahead int64, err error) {

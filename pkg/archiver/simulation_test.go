@@ -292,8 +292,8 @@ func (w *world) findProblem() string {
 	if (writers != 1 && !w.jumped || writers == 0) && !once { // after a clock jump, two archivers can write the same names, and do not notice each other
 		return fmt.Sprintf("%d archivers write", writers)
 	}
-	if head.Users != w.production().users && !once {
-		return fmt.Sprintf("the archived users have revision %d, not %d", head.Users, w.production().users)
+	if head.Users.Revision != w.production().users && !once {
+		return fmt.Sprintf("the archived users have revision %d, not %d", head.Users.Revision, w.production().users)
 	}
 	return ""
 }

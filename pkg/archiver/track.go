@@ -19,6 +19,7 @@ type track struct {
 	line, folder string
 	recorder     *archive.Recorder
 	beforeBase   []string // segments that were written before the base was in the archive
+	unchecked    bool     // the last segment has changes, and lacks the users
 }
 
 // newTrack returns a track for the changes after a Link. since is a time at which this was the last revision.
@@ -43,10 +44,18 @@ func (t *track) add(records []archive.Record, now time.Time) error {
 	return err
 }
 
-// hasNothingNew reports whether the segment has no changes, and until is already covered.
-func (t *track) hasNothingNew(until time.Time) bool {
+// hasNothingNew reports whether the segment has no changes, until is already covered, and the last changes need no users.
+func (t *track) hasNothingNew(until time.Time, users *archive.Users) bool {
 	from, to, known := t.recorder.Ends()
-	return from == to && !until.Truncate(time.Millisecond).After(known)
+	addsUsers := t.unchecked && users != nil
+	return from == to && !addsUsers && !until.Truncate(time.Millisecond).After(known)
+}
+
+// setUsers records the users at the end of the segment. nil: they are unknown.
+func (t *track) setUsers(users *archive.Users) {
+	from, to, _ := t.recorder.Ends()
+	t.unchecked = from != to && users == nil
+	t.recorder.SetUsers(users)
 }
 
 // next begins a new segment, after the last one was stored as name.

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -23,7 +22,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/nodepath"
 	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
@@ -58,6 +56,7 @@ type Fetcher struct {
 	program  string // name of the running program
 	progress func() archive.Progress
 	cache    string   // directory for downloads; "" unless the command is Cached
+	restores bool     // the command plans or runs a restore
 	piped    []string // the pipes that were read, and "-"
 
 	logged     sync.Once // the user was informed which key is used
@@ -164,6 +163,7 @@ func (f *Fetcher) replace(cmd *cobra.Command, args []string) (fetched bool, err 
 	_, itself := cmd.Annotations[Itself]
 	_, whole := cmd.Annotations[Whole]
 	_, onNodes := cmd.Annotations[OnNodes]
+	f.restores = slices.Contains([]string{"plan", "restore", "recover", "rebuild"}, cmd.Name())
 	if _, cached := cmd.Annotations[Cached]; cached {
 		f.cache = cacheDir()
 	}
@@ -363,52 +363,30 @@ func (f *Fetcher) recall(ctx context.Context, access *Access, url, text string, 
 		return "", ExplainKey(ctx, access, a, url, err)
 	}
 
+	if err := Check(a, url, past, moment); err != nil {
+		past.Close()
+		return "", err
+	}
+
 	path, err := f.reserve(past, url)
 	if err != nil {
 		return "", err
 	}
 
 	fmt.Fprintf(f.streams.ErrOut, "%s: %s\n", output.Clean(url), past.State)
-	Warn(f.streams.ErrOut, past, moment)
+	warnOfChanges(f.streams.ErrOut, past, moment)
+	if f.restores {
+		describeUsers(f.streams.ErrOut, past.Users)
+	}
 	f.notePlainCache(a)
 
-	exact := fmt.Sprintf("%s@%s", url, archive.Moment{Revision: past.State.Revision})
+	exact := exactURL(url, past, moment)
 	if output.Quote(exact) == exact { // otherwise the name would not work in every command and document
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.names = append(f.names, path, exact)
 	}
 	return path, nil
-}
-
-// nightlyGap is the longest time between two snapshots of a nightly job that works, also if the clocks change.
-const nightlyGap = 26 * time.Hour
-
-// Warn prints a warning if the state for a moment may lack changes.
-func Warn(w io.Writer, past *archive.Past, moment archive.Moment) {
-	const layout = "2006-01-02 15:04:05 -07:00"
-	if !past.Older.IsZero() {
-		fmt.Fprintf(w, "warning: the last snapshot before this state is missing or damaged, so the one of %s was used: all keys are complete, but users, roles and members are those of that time\n", past.Older.Local().Format(layout))
-	}
-
-	s := past.State
-	until := s.Until.Local().Format(layout)
-	switch {
-	case past.Misdated:
-		fmt.Fprintln(w, "warning: an earlier snapshot has a later time, so the clock of an archiver was wrong: this state may be of another time than the requested one")
-	case past.Newer != "":
-		fmt.Fprintf(w, "warning: this state, of %s, may not be the last one of the cluster: %s has later objects, but lacks a snapshot or is not the newest timeline\n", until, past.Newer)
-	case !moment.Time.After(s.Until):
-	case past.Scheduled && moment.Time.Sub(s.Until) <= nightlyGap: // the user expects the last snapshot before that time
-	case past.Thinned:
-		fmt.Fprintf(w, "warning: archive prune has only kept this snapshot: changes after %s may be missing\n", until)
-	case !s.Heard.IsZero():
-		fmt.Fprintf(w, "warning: nothing was archived from %s to %s: changes from this period are missing here, and have a later date in the archive\n", until, s.Heard.Local().Format(layout))
-	case past.Last:
-		fmt.Fprintf(w, "warning: the archive ends at %s, before the requested time: later changes are missing\n", until)
-	case (archiverstatus.Status{Until: &s.Until}).Late(moment.Time):
-		fmt.Fprintf(w, "warning: nothing seems to have been archived from %s until after the requested time: changes from this period are missing here, and have a later date in the archive\n", until)
-	}
 }
 
 // reserve returns the path for a snapshot of a state.

@@ -98,7 +98,7 @@ func (m *Machine) joined(j Joined) {
 		return
 	}
 	b := j.Base
-	m.end = &archive.Head{Line: b.Line, Folder: b.Name, At: j.At, Until: b.Until, Taken: b.Taken, Users: b.Users, Writer: m.Me, Log: b.Log}
+	m.end = &archive.Head{Line: b.Line, Folder: b.Name, At: j.At, Until: b.Until, Taken: b.Taken, Users: b.UserState(), Writer: m.Me, Log: b.Log}
 	if b.At == j.At {
 		m.end.Remains = b.Remains
 	}
@@ -107,14 +107,19 @@ func (m *Machine) joined(j Joined) {
 
 // stored replaces the current base with a new one that is in the archive.
 func (m *Machine) stored(b archive.Base) {
+	if m.usersChanged() {
+		m.pauseUsers()
+	}
 	m.live = true
 	m.base = none
 	m.end.Folder = b.Name
 	m.end.Taken = b.Taken
-	m.end.Users = b.Users
+	m.end.Users = b.UserState()
+	m.users = nil // it may be older than the base
 	m.end.Log = b.Log
 	m.end.Size = b.Snapshot.Size
 	m.end.Since = 0
+	m.end.NoSnapshot = false
 	m.do(Remember{})
 	if m.Once {
 		m.do(Finish{})

@@ -195,7 +195,8 @@ func (m *Machine) sameCluster() {
 	m.live = !m.pending()
 	m.watching = true
 	m.do(Record{*m.end})
-	if m.end.Until.Sub(m.now) > m.BaseEvery { // a clock was ahead, and the times in a folder never go back
+	clockWasAhead := m.end.Until.Sub(m.now) > m.BaseEvery // the times in a folder never go back
+	if clockWasAhead || m.end.NoSnapshot {
 		m.end.Taken = time.Time{} // so a new base is due
 	}
 }

@@ -68,6 +68,10 @@ type Machine struct {
 	baseUntil time.Time // the new base contains all changes before this time
 	nextBase  time.Time // do not take another base earlier
 	cuts      int       // number of intervals since the start
+
+	users      *archive.Users // of the cluster; nil: not read since the last base, or since the end was found
+	usersTaken time.Time      // when the last base was stored because they had changed
+	usersPause time.Duration  // how long after that time they may cause the next base
 }
 
 // Begin returns the first actions.
@@ -154,6 +158,7 @@ func (m *Machine) restart() {
 	m.enter(Looking)
 	m.base = none
 	m.followed = nil
+	m.users = nil
 	m.do(Disconnect{}, StopRecording{}, FindEnd{})
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 )
@@ -23,6 +22,8 @@ func (m *Machine) recording(e Event) {
 	case Watching:
 		m.watching = true
 		m.join()
+	case UsersRead:
+		m.users = &e.Users
 	case Answered:
 		if e.Revision > 0 && e.Revision < m.asked {
 			m.lost(wentBack(m.asked, e.Revision))
@@ -128,7 +129,7 @@ func (m *Machine) cut() {
 	old := m.now.Sub(m.end.Taken).Abs() > m.BaseEvery
 	manyChanges := m.end.Since > max(minChanges, 2*m.end.Size)
 	postponed := m.now.Before(m.nextBase)
-	if m.base == none && !postponed && (old || manyChanges) {
+	if m.base == none && !postponed && (old || manyChanges || m.usersDue()) {
 		m.takeBase()
 	}
 }
@@ -143,9 +144,5 @@ func (m *Machine) inspected(a Inspected) {
 	case a.Rival:
 		m.end.Writer = a.Writer
 		m.standBy()
-	case a.Users != 0 && a.Users != m.end.Users:
-		m.end.Users = a.Users
-		m.end.Taken = time.Time{}
-		m.nextBase = time.Time{}
 	}
 }

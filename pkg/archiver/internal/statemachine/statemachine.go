@@ -69,6 +69,8 @@ type (
 		At       time.Time
 		Revision int64
 	}
+	// UsersRead precedes Answered, if the state of users, roles and authentication is known.
+	UsersRead struct{ Users archive.Users }
 	// Saved is a result of TakeBase: a snapshot is on the local disk. After it was taken, the member had a
 	// Raft log of this cluster, which was at most Ahead entries ahead of the revision.
 	Saved struct {
@@ -104,7 +106,6 @@ type (
 		Rival  bool   // another archiver writes, and this one must stop
 		Writer string // name of that archiver; "": unknown
 		Gone   bool   // the current base or archived changes were deleted
-		Users  uint64 // revision of users and roles; 0: unknown
 	}
 	// Failed reports that an action has failed, or that the watch has ended.
 	Failed struct{ Err error }
@@ -125,7 +126,7 @@ type (
 	Disconnect struct{}
 	// Watch requests all revisions after a Link.
 	Watch struct{ After archive.Link }
-	// Ask requests the newest revision.
+	// Ask requests the newest revision, and then the state of users, roles and authentication.
 	Ask struct{}
 	// TakeBase takes a snapshot that includes the revision After.
 	TakeBase struct{ After int64 }
@@ -146,8 +147,8 @@ type (
 	Record struct{ End archive.Head }
 	// Cut ends the current segment, and stores it. The segment contains all changes up to Until.
 	Cut struct{ Until time.Time }
-	// Inspect checks facts that the watch does not show: whether another archiver writes, whether the archive
-	// still has the current base, and whether users or roles have changed. The recording continues.
+	// Inspect checks facts that the watch does not show: whether another archiver writes, and whether the archive
+	// still has the current base. The recording continues.
 	Inspect struct{}
 	// StopRecording ends the recording, and the upload of the base from Join.
 	StopRecording struct{}

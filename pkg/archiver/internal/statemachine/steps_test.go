@@ -31,7 +31,7 @@ var (
 // end returns an end of the archive that was written by an archiver.
 func end(writer string) *archive.Head {
 	return &archive.Head{
-		Line: "L", Folder: "F", Trail: []archive.Link{at(10), at(18)}, At: at(20), Until: start, Taken: start, Newest: "P", Users: 1,
+		Line: "L", Folder: "F", Trail: []archive.Link{at(10), at(18)}, At: at(20), Until: start, Taken: start, Newest: "P", Users: archive.Users{Revision: 1},
 		Writer: writer, Member: "m", Log: &archive.Log{Cluster: "c", Ahead: 4},
 	}
 }
@@ -99,6 +99,9 @@ var later = func() archive.Base {
 	b.Log.Ahead = 9
 	return b
 }()
+
+// usersAt returns the event for users and roles at a revision.
+func usersAt(revision uint64) UsersRead { return UsersRead{archive.Users{Revision: revision}} }
 
 // wait is a number of intervals without an answer.
 type wait int

@@ -1,0 +1,46 @@
+package snapshotx_test
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
+)
+
+// TestUncheckedUsers restores an archive whose segments do not record the users, as those of earlier versions.
+func TestUncheckedUsers(t *testing.T) {
+	t.Parallel()
+	const text = "users, roles and passwords are those of the snapshot of "
+	c := archivetest.New(t, archive.Key{}, time.Date(2026, 12, 20, 8, 0, 0, 0, time.UTC))
+	c.Base()
+	c.Put("key", nil)
+	c.Cut()
+
+	requireRun(t, 0, text, "restore", c.Dir, "--data-dir", filepath.Join(t.TempDir(), "new"))
+	requireRun(t, 0, text, "save", filepath.Join(t.TempDir(), "new.db"), "--from", c.Dir)
+	if got := runWith(t.Context(), nil, "status", c.Dir+"@now"); got.code != 0 || strings.Contains(got.err, text) {
+		t.Errorf("a command that restores nothing: %+v", got)
+	}
+}
+
+// TestMisdatedTimeIsRefused asks for a time that only a snapshot with a wrong clock seems to have, and follows the hint.
+func TestMisdatedTimeIsRefused(t *testing.T) {
+	t.Parallel()
+	c := archivetest.New(t, archive.Key{}, time.Date(2026, 12, 20, 8, 0, 0, 0, time.UTC))
+	c.Base()
+	c.Put("key", nil)
+	c.Away()
+	c.Now = c.Now.AddDate(0, 0, -20)
+	c.Base()
+
+	dir := filepath.Join(t.TempDir(), "new")
+	got := runWith(t.Context(), nil, "restore", c.Dir+"@2026-12-10T08:00:00Z", "--data-dir", dir)
+	if got.code != 6 || !strings.Contains(got.err, "clock of an archiver") {
+		t.Fatalf("%+v", got)
+	}
+	words := strings.Fields(got.err)
+	requireRun(t, 0, "", "restore", words[len(words)-1], "--data-dir", dir)
+}
