@@ -21,6 +21,8 @@ func TestSaveKeepsLaterSnapshot(t *testing.T) {
 		o.From = from
 		return o.save(t.Context(), cli.Fleet(&o.ClusterOptions, p.All()))
 	}
+	p.Put(t, 1)
+	p.Cluster.CatchUp(t)
 	const earlier = "host1:/etc/earlier.db"
 	kit.Must(t, save(earlier, ""))
 	p.Put(t, 3)
