@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/db/peerprobe"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/peerprobe"
 )
 
 // errSecondCluster is returned if a restore may be meant to repair one member of a cluster that is still running.
@@ -60,7 +60,7 @@ func (o *RestoreOptions) likelihood(p peerprobe.Peer) int {
 func (o *RestoreOptions) meanings(plan *restore.Plan, local, running peerprobe.Peer) string {
 	text := []string{"nothing was changed. Choose what you want to do."}
 	if !local.Listens {
-		text = append(text, fmt.Sprintf("If the other members have a quorum, %s needs no restore. Replace it, and start it with an empty data directory:", nameOf(local.Member)),
+		text = append(text, fmt.Sprintf("If the other members have a quorum, %s needs no restore. Replace it, and start it with an empty data directory. Add your flags for TLS:", nameOf(local.Member)),
 			lines(replaceCommands(local.Member, running.Member)))
 	}
 
@@ -75,21 +75,18 @@ func (o *RestoreOptions) meanings(plan *restore.Plan, local, running peerprobe.P
 
 // replaceCommands returns the commands of etcdctl that replace a member, through a running one.
 func replaceCommands(broken, running schema.Member) []string {
-	endpoints := hint.Command{}.List("endpoints", cleanAll(running.ClientURLs))
-	remove := hint.Command{}.With(schema.MemberKey(broken.ID))
-	add := hint.Command{}.With(nameOf(broken)).List("peer-urls", cleanAll(broken.PeerURLs)).When(broken.IsLearner, "learner")
-	return []string{
-		"etcdctl member remove" + remove.Words() + endpoints.Words(),
-		"etcdctl member add" + add.Words() + endpoints.Words(),
+	list := func(urls []string) string { return output.Quote(output.Clean(strings.Join(urls, ","))) }
+	remove := "etcdctl member remove " + schema.MemberKey(broken.ID)
+	add := fmt.Sprintf("etcdctl member add %s --peer-urls %s", hint.Path(nameOf(broken)), list(broken.PeerURLs))
+	if broken.IsLearner {
+		add += " --learner"
 	}
-}
+	if len(running.ClientURLs) == 0 { // it had not started when the snapshot was taken
+		return []string{remove, add}
+	}
 
-// cleanAll returns texts from a snapshot without control characters.
-func cleanAll(texts []string) (clean []string) {
-	for _, text := range texts {
-		clean = append(clean, output.Clean(text))
-	}
-	return clean
+	endpoints := " --endpoints " + list(running.ClientURLs)
+	return []string{remove + endpoints, add + endpoints}
 }
 
 // again returns the user's command without some flags, and without credentials.

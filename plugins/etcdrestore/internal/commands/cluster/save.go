@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -95,8 +94,6 @@ type SaveOptions struct {
 	AllowPartial  bool
 	AllowDataLoss bool
 	Timeout       time.Duration
-
-	namePrefix string // of the default FILE
 }
 
 // AddFlags adds the flags to fs.
@@ -175,7 +172,7 @@ func (o *SaveOptions) save(ctx context.Context, f *fleet.Fleet) error {
 	}
 
 	if o.File == "" {
-		o.File = o.namePrefix + snapshotName(plane)
+		o.File = snapshotName(plane)
 		if err := o.checkFile(); err != nil {
 			return err
 		}
@@ -264,14 +261,6 @@ func (o *SaveOptions) startKubelets(plane *topology.ControlPlane) (commands []st
 		}
 	}
 	return commands
-}
-
-// SaveHistory saves a snapshot for undo, which reports the result. The name of the file shows that it is not a backup.
-func SaveHistory(ctx context.Context, nodes cli.ClusterOptions) (file string, err error) {
-	nodes.Streams.Out = io.Discard
-	o := &SaveOptions{ClusterOptions: nodes, Timeout: fleet.Timeout, namePrefix: "undo-"}
-	err = o.Run(ctx)
-	return o.File, err
 }
 
 // clusterSavedReport is the output of save -o json.
