@@ -19,8 +19,16 @@ const WriterWait = 5 * time.Second
 // ErrNoWriter is returned for a named pipe that has no writer after WriterWait.
 var ErrNoWriter = errors.New("it is a pipe, and no process has opened it for writing")
 
-// ReadFile is like os.ReadFile with a limit. The file may be a pipe or a device. Every error contains an *fs.PathError.
+// ReadFile is like os.ReadFile with a limit. The file may be a pipe or a device: then all calls in this process return
+// what the first one has read. Every error contains an *fs.PathError.
 func ReadFile(path string, limit Limit) ([]byte, error) {
+	if info, err := os.Stat(path); err == nil && isStream(info) {
+		return readOnce(path, info, limit)
+	}
+	return readFile(path, limit)
+}
+
+func readFile(path string, limit Limit) ([]byte, error) {
 	file, err := Open(path)
 	if err != nil {
 		return nil, err

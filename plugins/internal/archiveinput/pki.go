@@ -54,7 +54,7 @@ func (a *Access) pkiIn(path string) (*PKI, error) {
 	if err != nil {
 		return nil, err
 	}
-	file, err := os.Open(path)
+	file, err := bounded.OpenAgain(path, bounded.PKI)
 	if err != nil {
 		return nil, exitcode.Usage(err)
 	}
@@ -152,7 +152,7 @@ func (a *Access) until(snapshot string) time.Time {
 }
 
 func isTar(path string) bool {
-	file, err := os.Open(path)
+	file, err := bounded.OpenAgain(path, bounded.PKI)
 	if err != nil {
 		return false
 	}

@@ -97,7 +97,7 @@ func (a *Access) CustomerKey() ([]byte, error) {
 		return bucket.ParseCustomerKey([]byte(given))
 	}
 	if err != nil {
-		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("--%s: %w", customerKeyName, err), "give a file with 32 bytes, or their base64. To create one: openssl rand -base64 32 > sse-c.key"))
+		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("--%s: %w", customerKeyName, err), "give the file with the key of the archive: 32 bytes, or their base64"))
 	}
 	return bucket.ParseCustomerKey(key)
 }
