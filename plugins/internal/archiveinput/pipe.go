@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/bounded"
 	"github.com/etcd-restore/etcd-restore/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/internal/base/textencoding"
 	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -117,7 +118,7 @@ func (f *Fetcher) stdinHasSnapshot(ctx context.Context) bool {
 	var head bytes.Buffer
 	wrapped := WrapsSnapshot(io.TeeReader(whole, &head))
 	in.Reader = io.MultiReader(&head, whole) // whole repeats its error
-	return wrapped || bytes.IndexByte(head.Bytes(), 0) >= 0
+	return wrapped || bytes.IndexByte(textencoding.Decode(head.Bytes()), 0) >= 0
 }
 
 // WrapsSnapshot reports whether r has a snapshot or a packed file, although it may begin like a plan: with a log in JSON, or as
