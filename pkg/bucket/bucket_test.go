@@ -151,6 +151,14 @@ func TestPrivateCA(t *testing.T) {
 	if names := list(t, trusting, "", ""); len(names) != 1 {
 		t.Errorf("%q", names)
 	}
+
+	pem, err := os.ReadFile(certs.CA())
+	o.CAFile = filepath.Join(t.TempDir(), "notepad.crt")
+	if err := errors.Join(err, os.WriteFile(o.CAFile, append([]byte("\ufeff"), pem...), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	put(t, open(t, "s3://backups/prod", o), "b", "the CA file has a byte order mark")
+
 	o.CAFile = server.Dir
 	if _, err := bucket.Open(t.Context(), "s3://backups/prod", o); err == nil || !strings.Contains(err.Error(), server.Dir) {
 		t.Errorf("with a directory as the CA file: %v", err)

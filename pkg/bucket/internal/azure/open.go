@@ -2,8 +2,6 @@ package azure
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
@@ -15,7 +13,6 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/service"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/bounded"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/httplimit"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
@@ -150,25 +147,7 @@ func newTransport(caFile string) (*http.Transport, error) {
 	t.ResponseHeaderTimeout = time.Minute
 	t.MaxIdleConnsPerHost = store.IdleConnections
 	t.DisableCompression = true // the length of an object must be that in its header
-	if caFile == "" {
-		return t, nil
-	}
-
-	pem, err := bounded.ReadFile(caFile, bounded.File)
-	if err != nil {
-		return nil, hint.New(fmt.Errorf("%w: CA certificates: %w", store.ErrSetting, err), "correct %s", caVariable)
-	}
-
-	roots, err := x509.SystemCertPool()
-	if err != nil {
-		roots = x509.NewCertPool()
-	}
-	if !roots.AppendCertsFromPEM(pem) {
-		return nil, hint.New(fmt.Errorf("%w: CA certificates: %s contains none", store.ErrSetting, caFile), "set %s to a PEM file", caVariable)
-	}
-
-	t.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
-	return t, nil
+	return t, store.TrustCAs(t, caFile, caVariable)
 }
 
 // errPage is returned if another server, such as a proxy with a login page, answers instead of Azure.

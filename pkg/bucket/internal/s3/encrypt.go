@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"net/url"
 	"strings"
@@ -49,7 +50,7 @@ func ParseCustomerKey(text []byte) ([]byte, error) {
 	key, err := base64.StdEncoding.DecodeString(string(bytes.TrimSpace(textencoding.Decode(text))))
 	if err != nil || len(key) != customerKeySize {
 		return nil, hint.New(fmt.Errorf("%w: the key must be %d bytes, or their base64 encoding", store.ErrSetting, customerKeySize),
-			"create a key: openssl rand -base64 %d > sse-c.key", customerKeySize)
+			"for an existing archive, give the key with which it was written. For a new one, store the output of this command in a new file: openssl rand -base64 %d", customerKeySize)
 	}
 	return key, nil
 }
@@ -66,14 +67,40 @@ func (b *bucket) checkEncryption(ctx context.Context, name string) {
 	if b.encryption == nil || b.onUnencrypted == nil || b.encryptionChecked.Swap(true) {
 		return
 	}
+	if plain, _ := b.isPlain(ctx, name); plain { // the write has succeeded, so an error is not returned
+		b.onUnencrypted()
+	}
+}
+
+// isPlain reports whether the store has not encrypted an object.
+func (b *bucket) isPlain(ctx context.Context, name string) (bool, error) {
 	object, err := b.client.StatObject(ctx, b.name, b.prefix+name, minio.StatObjectOptions{ServerSideEncryption: b.encryption})
-	if err != nil { // the write has succeeded, so this error is not returned
-		return
+	if err != nil {
+		return false, b.explain(ctx, name, err)
 	}
 	for header := range object.Metadata {
 		if strings.HasPrefix(header, "X-Amz-Server-Side-Encryption") {
-			return
+			return false, nil
 		}
 	}
-	b.onUnencrypted()
+	return true, nil
+}
+
+// ProbeEncryption implements store.EncryptionProber.
+func (b *bucket) ProbeEncryption(ctx context.Context) error {
+	if b.encryption == nil {
+		return nil
+	}
+	b.encryptionChecked.Store(true)
+
+	name := store.ProbeEncrypted + string(b.encryption.Type())
+	if err := b.Put(ctx, name, strings.NewReader(name), int64(len(name))); err != nil && !errors.Is(err, store.ErrExists) {
+		return err
+	}
+	plain, err := b.isPlain(ctx, name)
+	if !plain {
+		return err
+	}
+	return hint.New(fmt.Errorf("%w: %s ignores the request to encrypt, and the archive has no key of its own", store.ErrSetting, b.url),
+		"use an archive with a key. Or enable server-side encryption in the object storage, and delete the object %s", name)
 }

@@ -66,7 +66,8 @@ func identity(ctx context.Context, getenv func(string) string) (is store.Identit
 
 	is.Variables = variables
 	is.Own = len(variables) == 0 && config == ""
-	is.Temporary = variables["AWS_SESSION_TOKEN"] != "" || strings.Contains(config, "aws_session_token")
+	is.Session = variables["AWS_SESSION_TOKEN"] != "" || strings.Contains(config, "aws_session_token")
+	is.Temporary = is.Session
 	if is.Own && strings.EqualFold(getenv("AWS_EC2_METADATA_DISABLED"), "true") {
 		err = hint.New(fmt.Errorf("%w: %w", store.ErrDenied, awsconfig.ErrNoCredentials), "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE")
 	}

@@ -3,8 +3,6 @@ package s3
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
@@ -18,7 +16,6 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 	"github.com/minio/minio-go/v7/pkg/signer"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/bounded"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/httplimit"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/s3/awsconfig"
@@ -193,25 +190,7 @@ func newTransport(caFile string) (*http.Transport, error) {
 		return nil, err
 	}
 	t.MaxIdleConnsPerHost = store.IdleConnections
-	if caFile == "" {
-		return t, nil
-	}
-
-	pem, err := bounded.ReadFile(caFile, bounded.File)
-	if err != nil {
-		return nil, hint.New(fmt.Errorf("%w: CA certificates: %w", store.ErrSetting, err), "correct AWS_CA_BUNDLE")
-	}
-
-	roots, err := x509.SystemCertPool()
-	if err != nil {
-		roots = x509.NewCertPool()
-	}
-	if !roots.AppendCertsFromPEM(pem) {
-		return nil, hint.New(fmt.Errorf("%w: CA certificates: %s contains none", store.ErrSetting, caFile), "set AWS_CA_BUNDLE to a PEM file")
-	}
-
-	t.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
-	return t, nil
+	return t, store.TrustCAs(t, caFile, "AWS_CA_BUNDLE")
 }
 
 // pathTransport sends requests to a store whose URL has a path, such as one behind a gateway. minio-go

@@ -23,6 +23,15 @@ type OrderLearner interface {
 	LearnOrder(ctx context.Context, folder string) error
 }
 
+// EncryptionProber is a bucket whose store can ignore a request for server-side encryption.
+type EncryptionProber interface {
+	// ProbeEncryption returns ErrSetting if the store does so. It writes nothing if no encryption is requested.
+	ProbeEncryption(ctx context.Context) error
+}
+
+// ProbeEncrypted begins the name of the object that ProbeEncryption writes. The kind of encryption follows.
+const ProbeEncrypted = probeFolder + "encrypted-"
+
 // The objects of a probe. Their names and content are constant, so that further probes add nothing. They are never
 // deleted, because archivers may not delete, and because a store with versions would keep them anyway.
 const (

@@ -120,6 +120,7 @@ type Identity struct {
 	Variables map[string]string // environment variables
 	Files     map[string][]byte // contents of files, by their SecretFile.Name
 	Temporary bool              // the credentials expire
+	Session   bool              // they belong to a session, so they expire within hours
 	// Own is true if the credentials come from this machine or pod, and so cannot be handed over. Another machine
 	// may have credentials of its own.
 	Own bool

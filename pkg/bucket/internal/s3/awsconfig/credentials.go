@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"os/exec"
 	"slices"
@@ -33,6 +32,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/base/bounded"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/internal/base/loopback"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
 )
 
@@ -333,8 +333,7 @@ func isConfidential(agent string) bool {
 	if err != nil {
 		return false
 	}
-	ip, _ := netip.ParseAddr(u.Hostname()) // invalid for a name
-	return u.Scheme == "https" || u.Hostname() == "localhost" || ip.IsLoopback() ||
+	return u.Scheme == "https" || loopback.Is(u.Hostname()) ||
 		slices.Contains([]string{"169.254.170.2", "169.254.170.23", "fd00:ec2::23"}, u.Hostname())
 }
 
