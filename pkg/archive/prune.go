@@ -119,6 +119,10 @@ func (a *Archive) CheckRecords(ctx context.Context, plan *Plan) error {
 // pruneFolder stores the records of a kind for a folder, and deletes its objects. A policy without tiers leaves no holes,
 // so its records are optional: prune also works in a full store, and for a user who may not write.
 func (a *Archive) pruneFolder(ctx context.Context, f *Folder, kind string, to int64, p Progress) error {
+	if kind == prunedChanges {
+		return a.thinFolder(ctx, f, to, p)
+	}
+
 	recordErr := a.putRecords(ctx, f, kind, to)
 	if err := ctx.Err(); err != nil {
 		return err
@@ -127,13 +131,16 @@ func (a *Archive) pruneFolder(ctx context.Context, f *Folder, kind string, to in
 		return recordError(recordErr)
 	}
 
-	if err := a.remove(ctx, f, kind == prunedChanges, p); err != nil {
+	if err := a.remove(ctx, f, false, p); err != nil {
 		return err
 	}
-	if recordErr != nil && !errors.Is(recordErr, bucket.ErrDenied) {
+	if errors.Is(recordErr, bucket.ErrDenied) {
+		return nil
+	}
+	if recordErr != nil {
 		_ = a.putRecords(ctx, f, kind, to) // there may be space now; RecordOutdated reports a missing record where it matters
 	}
-	return nil
+	return a.revokeKept(ctx, f)
 }
 
 // recordError adds a hint to the error for a required record. Stores have no common error for a full quota.

@@ -158,7 +158,12 @@ func listRecords(ctx context.Context, store bucket.Bucket, k Key, line, first st
 	if err != nil {
 		return nil, err
 	}
+	return k.parseRecords(line, names), nil
+}
 
+// parseRecords returns the authentic records among the names of objects, by folder.
+func (k Key) parseRecords(line string, names []string) map[string]records {
+	folder := prunedFolder + line + "/"
 	all := map[string]records{}
 	for _, name := range names {
 		parts := recordPattern.FindStringSubmatch(strings.TrimPrefix(name, folder))
@@ -179,7 +184,7 @@ func listRecords(ctx context.Context, store bucket.Bucket, k Key, line, first st
 			return cmp.Or(a.round-b.round, slices.Index(order, a.kind)-slices.Index(order, b.kind))
 		})
 	}
-	return all, nil
+	return all
 }
 
 // namesEverStored returns the names in a folder that follow after. If versions are used, it includes deleted objects: a
