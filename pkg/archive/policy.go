@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"context"
 	"slices"
 	"time"
 )
@@ -12,7 +13,29 @@ type Policy struct {
 
 	Daily, Weekly, Monthly time.Time // zero: no such snapshots
 
-	Now time.Time // from which these times were computed; zero: the present
+	Now time.Time // the clock when these times were computed; zero: the present
+}
+
+// RetentionStart returns the time from which a policy counts back: the earlier of now and the end of the archive. So an
+// archive keeps its last period if the archivers have stopped, or if the clock is ahead. For an empty archive, it is now.
+func (a *Archive) RetentionStart(ctx context.Context, now time.Time) (time.Time, error) {
+	c, err := readChronicle(ctx, a)
+	if err != nil {
+		return time.Time{}, err
+	}
+
+	for _, l := range slices.Backward(c.lines) {
+		end, err := a.lister().endOf(ctx, l)
+		switch {
+		case err != nil:
+			return time.Time{}, err
+		case end.until.After(now):
+			return now, nil
+		case !end.until.IsZero():
+			return end.until, nil
+		}
+	}
+	return now, nil
 }
 
 // thins reports whether the policy keeps any snapshots before Since.
@@ -64,3 +87,9 @@ func dayOf(t time.Time) time.Time { return t.UTC().Truncate(24 * time.Hour) }
 func weekOf(t time.Time) time.Time { return dayOf(t).AddDate(0, 0, -(int(t.UTC().Weekday())+6)%7) }
 
 func monthOf(t time.Time) time.Time { return dayOf(t).AddDate(0, 0, 1-t.UTC().Day()) }
+
+// HasKept reports whether the archive has a snapshot that a daily, weekly or monthly tier has kept without its changes.
+func (a *Archive) HasKept(ctx context.Context) (bool, error) {
+	lines, err := a.lister().list(ctx, lister.last)
+	return slices.ContainsFunc(basesOf(lines), func(f *Folder) bool { return f.thinned && !f.records.deleted() }), err
+}

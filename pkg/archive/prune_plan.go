@@ -14,9 +14,6 @@ type Plan struct {
 
 	Damaged []*Folder // bases that stay, and replace nothing, because their snapshots are damaged
 
-	// Ended is when the archive ends, if that is before Policy.Since. Either no archiver runs, or a clock is wrong.
-	Ended time.Time
-
 	policy   Policy
 	lines    []*Line
 	emptied  map[*Line]bool        // the timelines of which the plan leaves no object
@@ -195,12 +192,6 @@ func (p *planner) plan() *Plan {
 		damaged := where(l.Bases, func(f *Folder) bool { return !f.complete() && !toDelete[f.Name] })
 		plan.Damaged = append(plan.Damaged, damaged...)
 		plan.emptied[l] = l.emptied || p.empties(l, toDelete)
-	}
-
-	if n := len(intact); n > 0 && !p.keeps(intact[n-1].Taken) {
-		if _, last, _, _ := p.byName[intact[n-1].Line].Ends(); last.Before(p.since) {
-			plan.Ended = last
-		}
 	}
 	return plan
 }

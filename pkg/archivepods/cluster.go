@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -74,19 +75,43 @@ func (c *Cluster) URL(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for _, container := range set.template.Spec.Containers {
+	url, _ := archiverArguments(set.template.Spec)
+	return url, nil
+}
+
+// archiverArguments returns the URL of the archive to which a pod writes, and the arguments after it.
+func archiverArguments(pod corev1.PodSpec) (url string, rest []string) {
+	for _, container := range pod.Containers {
 		if args := container.Args; len(args) > 1 && args[0] == "archive" && !strings.HasPrefix(args[1], "-") {
-			return podspec.Unescape(args[1]), nil
+			for _, arg := range args[2:] {
+				rest = append(rest, podspec.Unescape(arg))
+			}
+			return podspec.Unescape(args[1]), rest
 		}
 	}
 	return "", nil
 }
 
+// secretOf returns the name of the Secret with the key and the credentials of an archiver's pod, or "".
+func secretOf(pod corev1.PodSpec) string {
+	for _, mount := range pod.Containers[0].VolumeMounts {
+		for _, volume := range pod.Volumes {
+			if volume.Name == mount.Name && volume.Secret != nil && path.Clean(mount.MountPath) == path.Clean(secretDir) {
+				return volume.Secret.SecretName
+			}
+		}
+	}
+	return ""
+}
+
 // Installation describes the archivers in a cluster.
 type Installation struct {
-	Exists   bool
-	Settings map[string]string // see Config
-	Data     map[string][]byte // of the Secret that install has created; nil: there is none
+	Exists    bool
+	URL       string            // of the archive
+	Arguments []string          // of the archivers, after the URL
+	Secret    string            // name of the Secret that the user has given; "": install has created one
+	Settings  map[string]string // see Config
+	Data      map[string][]byte // of the Secret that install has created; nil: there is none
 
 	set map[string]any // the DaemonSet or the Deployment
 }
@@ -112,6 +137,10 @@ func (c *Cluster) Installation(ctx context.Context) (is Installation, err error)
 
 	is.Exists = true
 	is.set = object.Object
+	is.URL, is.Arguments = archiverArguments(set.template.Spec)
+	if _, created := set.template.Annotations[secretDigest]; !created {
+		is.Secret = secretOf(set.template.Spec)
+	}
 	is.Settings = map[string]string{}
 	variables := set.template.Spec.Containers[0].Env
 	first := slices.IndexFunc(variables, func(v corev1.EnvVar) bool { return v.Name == "TMPDIR" }) // earlier ones are etcd's

@@ -72,6 +72,9 @@ func SecretVariables() []string {
 // secretDir is the directory of the Secret in the pods.
 const secretDir = "/etc/etcd-archive/"
 
+// secretDigest is the annotation of pods with a Secret that install has created. So a changed Secret creates new pods.
+const secretDigest = "etcd-restore/secret"
+
 //go:embed daemonset.yaml
 var manifest []byte
 
@@ -99,7 +102,7 @@ func (c Config) Objects() ([]*unstructured.Unstructured, error) {
 			return nil, err
 		}
 		objects = append(objects, secret)
-		set.Spec.Template.Annotations = map[string]string{"etcd-restore/secret": c.digest()} // so that a changed Secret creates new pods
+		set.Spec.Template.Annotations = map[string]string{secretDigest: c.digest()}
 	}
 
 	c.complete(&set.Spec.Template.Spec)

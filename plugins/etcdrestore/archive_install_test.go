@@ -270,7 +270,7 @@ func TestInstallFails(t *testing.T) {
 	if got := install("--interval", "24h"); got.code != 4 || !strings.Contains(got.err, other) || p.objects[ofSet] == nil {
 		t.Errorf("the first ones: %+v", got)
 	}
-	if got := install(); got.code != 0 {
+	if got := install("--interval", "10s"); got.code != 0 {
 		t.Fatalf("%+v", got)
 	}
 	before := p.spec()
@@ -282,8 +282,8 @@ func TestInstallFails(t *testing.T) {
 	}
 }
 
-// TestInstallAgain checks that archivers keep their credentials and store settings, but no flags, if
-// install is called without credentials.
+// TestInstallAgain checks that archivers keep their credentials, store settings and flags, if install is called without
+// them.
 func TestInstallAgain(t *testing.T) {
 	need.Long(t)
 	p, install := installing(t)
@@ -297,12 +297,14 @@ func TestInstallAgain(t *testing.T) {
 		t.Setenv(name, "")
 	}
 	kept := base64.StdEncoding.EncodeToString([]byte("SECRET"))
-	for _, now := range []string{"https://127.0.0.1:1", endpoint} {
-		if got := install(); got.code != 0 || !strings.Contains(p.spec(), kept) || !strings.Contains(p.spec(), now) {
+	for _, step := range []struct{ endpoint, flags string }{{"https://127.0.0.1:1", ""}, {endpoint, "--sse-c-key none --limit-upload none"}} {
+		if got := install(strings.Fields(step.flags)...); got.code != 0 || !strings.Contains(p.spec(), kept) || !strings.Contains(p.spec(), step.endpoint) {
 			t.Errorf("%+v: %s", got, p.spec())
 		}
-		if strings.Contains(p.spec(), "ETCDCTL_SSE_C_KEY\":\"") || strings.Contains(p.spec(), "--limit-upload") {
-			t.Errorf("a flag has stayed: %s", p.spec())
+		for _, setting := range []string{"ETCDCTL_SSE_C_KEY\":\"", "--limit-upload"} {
+			if strings.Contains(p.spec(), setting) != (step.flags == "") {
+				t.Errorf("%s after %q: %s", setting, step.flags, p.spec())
+			}
 		}
 		t.Setenv("AWS_ENDPOINT_URL_S3", endpoint)
 	}

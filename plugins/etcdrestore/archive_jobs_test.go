@@ -246,7 +246,7 @@ func TestJobsRestored(t *testing.T) {
 		}
 	}
 	const short = "--keep 3d --copy-keep 3d"
-	must(short+" --copy-schedule @weekly", "can delete changes before they are copied")
+	must(short, "")
 	setCredentials(t, "PRUNE_", "")
 	setCredentials(t, "TO_", "")
 	for _, later := range []string{"--keep 30d --copy-keep 30d", "--no-prune"} {
@@ -255,7 +255,7 @@ func TestJobsRestored(t *testing.T) {
 		p.objects = snapshot
 		p.expectJob(t, pruneJob, 6, "superseded")
 		p.expectJob(t, copyJob, 6, "superseded")
-		must(short, "keeps less")
+		must(short+" --give-up changes --copy-give-up changes", "")
 		p.runJob(t, pruneJob)
 		p.runJob(t, copyJob)
 	}
@@ -304,8 +304,8 @@ func TestJobsInstalledAgain(t *testing.T) {
 	for _, step := range []struct {
 		flags, says, prune, copy string
 	}{
-		{"--keep 1h --no-copy --interval 24h", "no CronJob was installed or changed", prunes("--keep=14d --keep-daily=90d"), copies},
-		{"--keep 7d", "now runs archive prune s3://backups/prod --keep=7d instead of", prunes("--keep=7d"), copies},
+		{"--keep 1y --no-copy --interval 24h", "no CronJob was installed or changed", prunes("--keep=14d --keep-daily=90d"), copies},
+		{"--keep 7d --give-up changes,daily", "now runs archive prune s3://backups/prod --keep=7d instead of", prunes("--keep=7d"), copies},
 		{"--no-prune", "removed the CronJob that ran archive prune", "", copies},
 		{"--keep 7d", "--keep needs credentials of its own", "", copies},
 		{"--copy-to s3://third/copy", "--copy-to needs credentials of its own", "", copies},
@@ -329,6 +329,10 @@ func TestJobMistakes(t *testing.T) {
 		"--keep 14d":                                  "set PRUNE_AWS_ACCESS_KEY_ID",
 		"--keep-daily 90d":                            "--keep is missing",
 		"--keep soon":                                 "--keep must be a time",
+		"--keep 6m":                                   "months or minutes",
+		"--keep=":                                     "--keep is empty",
+		"--copy-to s3://second --copy-keep 0":         "--copy-keep 0 could mean",
+		"--copy-to s3://second --copy-keep=":          "--copy-keep is empty",
 		"--keep 14d --no-prune":                       "contradicts",
 		"--keep 14d --prune-secret etcd-archive":      "the Secret of the archivers",
 		"--keep 14d --prune-secret missing":           "there is no Secret missing",
@@ -344,6 +348,11 @@ func TestJobMistakes(t *testing.T) {
 		if got := install(strings.Fields(flags)...); got.code != 2 || !says(got, want) || p.writes > 0 {
 			t.Errorf("%s: %+v", flags, got)
 		}
+	}
+
+	setCredentials(t, "PRUNE_", "PRUNER")
+	if got := install("--keep=3d", "--copy-to=s3://second", "--copy-schedule=@weekly"); got.code != 2 || !says(got, "before they are copied") || p.writes > 0 {
+		t.Errorf("with a copy that runs too rarely: %+v", got)
 	}
 }
 

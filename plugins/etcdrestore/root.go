@@ -219,8 +219,8 @@ func markSecrets(root *cobra.Command) {
 	secret.Mark(root, secret.Open, "admit", "listen", "serve")  // transfers between nodes
 	secret.Mark(root, secret.Open, "accept", "copy", "max-age") // ready
 	secret.Mark(root, secret.Open,                              // the CronJobs of archive install
-		"copy-keep", "copy-keep-daily", "copy-keep-monthly", "copy-keep-weekly", "copy-schedule", "copy-secret", "copy-to",
-		"keep-daily", "keep-monthly", "keep-weekly", "prune-schedule", "prune-secret")
+		"copy-give-up", "copy-keep", "copy-keep-daily", "copy-keep-monthly", "copy-keep-weekly", "copy-schedule", "copy-secret", "copy-to",
+		"give-up", "keep-daily", "keep-monthly", "keep-weekly", "prune-schedule", "prune-secret")
 }
 
 // nameProgram replaces the name of the program in examples, so that they can be pasted.

@@ -105,7 +105,7 @@ func readers(url, key string) (all []reader) {
 			case name == "salvage" && p.name == "etcdctl-snapshot-x":
 				add("DIR", "--base", url, "--output", "DIR/new.db")
 			case name == "prune" && cmd.Parent().Name() == "archive":
-				add(url, "--keep", "0s")
+				add(url, "--keep", "1s")
 			case name == "verify", name == "hashkv", name == "status" && p.name == "etcdctl-snapshot-x":
 				add(url)
 				add(url + "@14:00")

@@ -80,7 +80,7 @@ func TestCopyAndPruneAreCalm(t *testing.T) {
 					line := fmt.Sprintf(format, args...)
 					got := runWith(t.Context(), nil, strings.Fields(line)...)
 					for said := range strings.Lines(got.out + got.err) {
-						aboutThePast := strings.Contains(said, "the newest backup is") || strings.Contains(said, "the archive ends at")
+						aboutThePast := strings.Contains(said, "the newest backup is")
 						if got.code != 0 || strings.HasPrefix(said, "warning") && !aboutThePast {
 							t.Fatalf("%s: %+v", line, got)
 						}
@@ -115,7 +115,7 @@ func TestCopyAndPruneAreCalm(t *testing.T) {
 // TestCopyOfThinnedNights copies seldom, but loses nothing: each night only has a snapshot, which the source keeps.
 func TestCopyOfThinnedNights(t *testing.T) {
 	t.Parallel()
-	for tiers, warns := range map[string]bool{"--keep-daily": false, "--keep-monthly": true} {
+	for tiers, misses := range map[string]bool{"--keep-daily": false, "--keep-monthly": true} {
 		c, to := newScheduled(t, 5*24*time.Hour+time.Minute), t.TempDir()
 		requireRun(t, 0, "", "archive", "copy", c.Dir, to)
 		for range 5 {
@@ -123,9 +123,10 @@ func TestCopyOfThinnedNights(t *testing.T) {
 			c.nightly()
 		}
 		requireRun(t, 0, "Deleted", "archive", "prune", c.Dir, "--keep", "1s", tiers, "forever", "--yes")
-		if got := runWith(t.Context(), nil, "archive", "copy", c.Dir, to); got.code != 0 || strings.Contains(got.err, "before they were copied") != warns {
+		if got := runWith(t.Context(), nil, "archive", "copy", c.Dir, to); (got.code == 5) != misses || strings.Contains(got.err, "before they were copied") != misses {
 			t.Errorf("%s: %+v", tiers, got)
 		}
+		requireRun(t, 0, "", "archive", "copy", c.Dir, to)
 	}
 }
 

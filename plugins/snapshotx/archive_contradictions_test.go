@@ -99,8 +99,8 @@ func TestRepairWithoutVersions(t *testing.T) {
 // Not parallel: it changes the environment.
 func TestPruneWithEmptyFolders(t *testing.T) {
 	const url = uploadURL
-	c := archivetest.New(t, archive.Key{}, time.Now().Add(-50*time.Hour))
-	for range 3 {
+	c := archivetest.New(t, archive.Key{}, time.Now().Add(-74*time.Hour))
+	for range 4 {
 		c.Put("key", []byte("value"))
 		c.Put("other", []byte("value"))
 		c.Base()

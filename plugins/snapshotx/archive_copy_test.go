@@ -121,7 +121,7 @@ func TestCopyMistakes(t *testing.T) {
 	requireRun(t, 2, "is a point in time", "archive", "copy", dir+"@14:00", to)
 	requireRun(t, 2, "is one timeline", "archive", "copy", filepath.Dir(filepath.Dir(snapshots[0])), to)
 	requireRun(t, 2, "--keep is missing", "archive", "copy", dir, to, "--keep-daily", "30d")
-	requireRun(t, 2, "is the archive itself", "archive", "copy", dir, link, "--keep", "0s")
+	requireRun(t, 2, "is the archive itself", "archive", "copy", dir, link, "--keep", "1s")
 	requireRun(t, 2, "inside the other", "archive", "copy", dir, filepath.Join(link, "a", "b"))
 	requireRun(t, 2, "is the wrong one", "archive", "copy", dir, to, "--archive-key", otherKey)
 	requireRun(t, 6, "contains another archive", "archive", "copy", dir, other, "--archive-key", writeKey)

@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -51,20 +52,24 @@ func TestPolicyHistory(t *testing.T) {
 		}{
 			{keep: "21d --keep-monthly forever", records: 1},
 			{keep: "3w --keep-monthly Forever", records: 1},
-			{keep: "20d", records: 2, says: "Before: every point in time for 21 days, monthly snapshots forever. Now: every point in time for 20 days."},
+			{keep: "20d", code: 6, records: 1, says: "for 20 days; the current one keeps every point in time for 21 days, monthly snapshots forever"},
+			{keep: "20d --give-up monthly", code: 6, records: 1, says: "--give-up changes,monthly"},
+			{job: "new", keep: "20d", code: 6, records: 1, says: "keeps less"},
+			{keep: "20d --give-up changes,monthly", records: 2},
 			{job: "a", keep: "20d", records: 3},
 			{job: "a", keep: "20d", records: 3},
 			{job: "b", keep: "30d", records: 4},
 			{job: "a", keep: "20d", code: 6, records: 4, says: "now keeps every point in time for 30 days"},
 			{job: "inherited", keep: "1d", code: 6, records: 4, says: "superseded"},
-			{job: "c", keep: "20d", records: 5, says: "--all --keep 30d"},
+			{job: "c", keep: "20d --give-up changes", records: 5},
 			{job: "b", keep: "30d", code: 6, records: 5, says: "superseded"},
-			{keep: "15d", records: 6, says: "keeps less"},
+			{keep: "15d --give-up changes", records: 6},
 			{job: "c", keep: "20d", records: 7},
 			{keep: "40d", records: 8},
-			{job: "c", keep: "20d", code: 6, records: 8, says: "superseded"},
+			{job: "c", keep: "20d --give-up changes", code: 6, records: 8, says: "superseded"},
 			{job: "c", keep: "20d", code: 6, records: 8, says: "is damaged", damage: true},
-			{keep: "20d", records: 9, says: "is damaged"},
+			{keep: "50d", code: 6, records: 8, says: "--give-up unknown"},
+			{keep: "20d --give-up changes,unknown", records: 9},
 			{job: "c", keep: "20d", records: 9},
 		} {
 			if all := objectsIn(t, target, "policies/*"); step.damage { // an authentic record under another name
@@ -103,14 +108,18 @@ func TestPruneMistakes(t *testing.T) {
 		code, snapshots, records int
 	}{
 		{wrong, "--keep 1d", "is the wrong one", 2, 3, 1},
-		{"", "--keep 1d", "warning: without a key", 0, 1, 1},
-		{"", "--keep 1d", "keeps less", 0, 1, 1},
-		{right, "--keep 1d --yes=false", "keeps less", 0, 3, 1},
-		{right, "--keep 0d", "does not mean unlimited", 0, 1, 2},
-		{right, "--keep 6m", "write 6min or 6mo", 0, 1, 2},
-		{right, "--keep 1.5m", "minutes, not months", 0, 1, 2},
-		{right, "--keep 30d --keep-monthly=", "--keep-monthly is empty", 0, 3, 1},
-		{right, "--keep 1y --keep 30d", "was given 2 times", 0, 3, 1},
+		{"", "--keep 1h", "keeps less", 6, 3, 1},
+		{"", "--keep 1h --give-up changes", "warning: without a key", 0, 2, 1},
+		{right, "--keep 1d --yes=false", "keeps less", 6, 3, 1},
+		{right, "--keep 1h --give-up changes --yes=false", "", 0, 3, 1},
+		{right, "--keep 1h --give-up all", "takes changes, daily", 2, 3, 1},
+		{right, "--keep 0d", "nothing or unlimited", 2, 3, 1},
+		{right, "--keep 30d --keep-weekly 0", "nothing or unlimited", 2, 3, 1},
+		{right, "--keep 6m", "give 6mo for months, or 6min", 2, 3, 1},
+		{right, "--keep 1.5m", "months or minutes", 2, 3, 1},
+		{right, "--keep 1min --keep-daily 6M", "months or minutes", 2, 3, 1},
+		{right, "--keep 30d --keep-monthly=", "--keep-monthly is empty", 2, 3, 1},
+		{right, "--keep 1y --keep 30d", "has several values", 2, 3, 1},
 		{right, "--keep 30d --keep-daily 1y --keep-weekly 8w", "has no effect", 0, 3, 2},
 	} {
 		dir := t.TempDir()
@@ -123,31 +132,51 @@ func TestPruneMistakes(t *testing.T) {
 	}
 }
 
-// TestPruneWithNeedlessKey prunes unencrypted archives on a machine that has the key of another archive. Only --keep
-// works, and only if the archive has no kept snapshots.
-func TestPruneWithNeedlessKey(t *testing.T) {
+// TestShorterPolicy runs both commands that a refusal prints, for an archive and for a copy.
+func TestShorterPolicy(t *testing.T) {
 	t.Parallel()
-	for _, tc := range []struct {
-		before, flags   string
-		code, snapshots int
-	}{
-		{"--keep 30d", "--keep 1d --yes", 0, 1},
-		{"--keep 30d", "--keep 1d", 0, 3},
-		{"--keep 30d", "--keep 1d --keep-daily 2d --yes", 2, 3},
-		{"--keep 1d --keep-daily 30d", "--keep 1d --yes", 2, 3},
-	} {
-		dir := threeDays(t, archive.Key{})
-		prune := []string{"archive", "prune", dir}
-		requireRun(t, 0, "", slices.Concat(prune, strings.Fields(tc.before+" --yes"))...)
-		requireRun(t, tc.code, "is not encrypted", slices.Concat(prune, strings.Fields(tc.flags), []string{"--archive-key", archiveKey})...)
-		if n := len(objectsIn(t, dir, "*/*/snapshot")); n != tc.snapshots {
-			t.Errorf("%+v: %d snapshots", tc, n)
+	dir, second := threeDays(t, archive.Key{}), t.TempDir()
+	for _, command := range [][]string{{"archive", "copy", dir, second}, {"archive", "prune", "--yes", dir}} {
+		snapshots := func() int { return len(objectsIn(t, command[3], "*/*/snapshot")) }
+		requireRun(t, 0, "", append(command, "--keep=1h", "--keep-daily=forever")...)
+
+		got := runWith(t.Context(), nil, append(command, "--keep=2h")...)
+		printed := regexp.MustCompile(`(?m)etcdctl-snapshot-x (.*)$`).FindAllStringSubmatch(got.err, -1)
+		if got.code != 6 || len(printed) != 2 || snapshots() != 3 {
+			t.Fatalf("%+v", got)
 		}
-		requireRun(t, 0, "", "verify", dir)
-		if got := runWith(t.Context(), nil, "archive", "prune", dir, "--keep=1y"); got.err != "" {
-			t.Errorf("%+v: the next run without a key: %+v", tc, got)
+		for i, want := range []int{3, 2, 2} { // the consent also works after an interruption
+			requireRun(t, 0, "", strings.Fields(printed[min(i, 1)][1])...)
+			if snapshots() != want {
+				t.Errorf("%s leaves %d snapshots", printed[min(i, 1)][1], snapshots())
+			}
 		}
 	}
+	requireRun(t, 0, "", "archive", "copy", dir, second)
+	requireRun(t, 2, "--keep is empty", "archive", "copy", dir, second, "--keep=")
+}
+
+// TestPruneOfMovedArchive prunes a copy, which has the daily snapshots of its source, but not the record of its policy.
+func TestPruneOfMovedArchive(t *testing.T) {
+	t.Parallel()
+	dir, moved := threeDays(t, archive.Key{}), t.TempDir()
+	requireRun(t, 0, "", "archive", "prune", dir, "--keep=1h", "--keep-daily=forever", "--yes")
+	requireRun(t, 0, "", "archive", "copy", dir, moved)
+	requireRun(t, 6, "--give-up unknown", "archive", "prune", moved, "--keep=1h", "--yes")
+	requireRun(t, 0, "Deleted 1 snapshot", "archive", "prune", moved, "--keep=1h", "--yes", "--give-up=unknown")
+}
+
+// TestPruneWithNeedlessKey prunes unencrypted archives on a machine that has the key of another archive. The URL may be
+// wrong, so only the recorded policy works.
+func TestPruneWithNeedlessKey(t *testing.T) {
+	t.Parallel()
+	dir := threeDays(t, archive.Key{})
+	prune := []string{"archive", "prune", dir, "--yes", "--keep=30d"}
+	requireRun(t, 2, "is not encrypted", append(prune, "--archive-key", archiveKey)...)
+	requireRun(t, 0, "", prune...)
+	requireRun(t, 0, "Nothing is outdated", append(prune, "--archive-key", archiveKey)...)
+	requireRun(t, 2, "is not encrypted", "archive", "prune", dir, "--yes", "--keep=1h", "--give-up=changes", "--archive-key", archiveKey)
+	requireRun(t, 0, "", "verify", dir)
 }
 
 // TestPruneWithoutPolicies prunes with credentials that may only write to pruned/. That is no reason for a warning,

@@ -23,7 +23,11 @@ func newCmdArchivePrune(streams Streams, opts *Options) *cobra.Command {
 
   # Any point in time for 14 days, daily snapshots for 90 days, then monthly
   etcdctl-snapshot-x archive prune s3://backups/prod --yes \
-    --keep 14d --keep-daily 90d --keep-monthly forever`,
+    --keep 14d --keep-daily 90d --keep-monthly forever
+
+  # Stop keeping the monthly snapshots
+  etcdctl-snapshot-x archive prune s3://backups/prod --yes \
+    --keep 14d --keep-daily 90d --give-up monthly`,
 		Annotations: map[string]string{archiveinput.Whole: ""},
 		Args:        oneArchive,
 		RunE: func(cmd *cobra.Command, args []string) error {

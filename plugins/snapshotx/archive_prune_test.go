@@ -37,9 +37,9 @@ func TestThinOut(t *testing.T) {
 		return got
 	}
 	prune := []string{"archive", "prune", c.Dir, "--keep", "2d", "--keep-daily", "forever"}
-	require(2, "could mean months or minutes: give 372d", append(prune, "--keep-monthly", "12m")...)
+	require(2, "could mean months or minutes: give 12mo", append(prune, "--keep-monthly", "12m")...)
 	require(2, "--keep-weekly 1d keeps nothing", append(prune, "--keep-weekly", "1d")...)
-	require(0, "Keeps every point in time since", "archive", "prune", c.Dir, "--keep", "90m")
+	require(0, "Keeps every point in time since", "archive", "prune", c.Dir, "--keep", "90min")
 	require(0, "Would delete the changes after 8 kept snapshots", prune...)
 	schematest.Require(t, "snapshot-x-archive-prune", require(0, `"thinned"`, append(prune, "--yes", "-w", "json")...).out)
 	require(0, "Nothing is outdated", prune...)
@@ -65,14 +65,18 @@ func TestThinOut(t *testing.T) {
 	require(0, "DAMAGED", "status", c.Dir)
 }
 
-// TestPruneOfEndedArchive warns if the whole archive is older than --keep, as it is with a clock that is ahead.
+// TestPruneOfEndedArchive checks that all tiers count back from the end of an archive that is older than the policy, as
+// it seems to be with a clock that is ahead.
 func TestPruneOfEndedArchive(t *testing.T) {
 	t.Parallel()
-	c := archivetest.New(t, archive.Key{}, time.Now().AddDate(0, 0, -10))
-	for range 2 {
-		c.Put("key", nil)
-		c.Put("other", nil)
-		c.Base()
+	for policy, want := range map[string]int{"--keep 3d": 3, "--keep 1h --keep-daily 3d": 3, "--keep 1h": 2} {
+		dir, second := threeDays(t, archive.Key{}), t.TempDir()
+		requireRun(t, 0, "", append([]string{"archive", "copy", dir, second}, strings.Fields(policy)...)...)
+		requireRun(t, 0, "", append([]string{"archive", "prune", dir, "--yes"}, strings.Fields(policy)...)...)
+		for _, pruned := range []string{dir, second} {
+			if n := len(objectsIn(t, pruned, "*/*/snapshot")); n != want {
+				t.Errorf("%s leaves %d snapshots in %s", policy, n, pruned)
+			}
+		}
 	}
-	requireRun(t, 0, "the clock of this machine", "archive", "prune", c.Dir, "--keep", "7d")
 }

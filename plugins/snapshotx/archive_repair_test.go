@@ -120,7 +120,7 @@ func useVersionedBucket(t *testing.T, server *etcdtest.S3) *minio.Client {
 	return client
 }
 
-// TestPruneUndone undoes a wrong policy with each of the two commands that its warning names.
+// TestPruneUndone undoes a wrong policy with each of the two commands in the manual.
 func TestPruneUndone(t *testing.T) {
 	useVersionedBucket(t, etcdtest.StartS3(t))
 	dir, readKey, _ := toCopy(t, 4)
@@ -128,7 +128,7 @@ func TestPruneUndone(t *testing.T) {
 	const url = "s3://backups/prod"
 	requireRun(t, 0, "", "archive", "copy", dir, url, "--keep=7days")
 	for _, undo := range [][]string{{"repair", url, "--undo-prune", "--yes"}, {"copy", dir, url, "--all", "--keep=7d"}} {
-		requireRun(t, 0, "keeps less", "archive", "prune", url, "--keep=6m", "--yes")
+		requireRun(t, 0, "Deleted", "archive", "prune", url, "--keep=6min", "--give-up=changes", "--yes")
 		requireRun(t, 1, "not archived", "hashkv", url+"@-60h")
 		requireRun(t, 0, "", append([]string{"archive"}, undo...)...)
 		requireRun(t, 0, "Nothing is outdated", "archive", "prune", url, "--keep=7d", "--yes")

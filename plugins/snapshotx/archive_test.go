@@ -197,7 +197,7 @@ func TestWholeArchives(t *testing.T) {
 	for schema, args := range map[string][]string{
 		"snapshot-x-archive-status": {"status", archived},
 		"snapshot-x-archive-verify": {"verify", archived},
-		"snapshot-x-archive-prune":  {"archive", "prune", archived, "--keep", "0s"},
+		"snapshot-x-archive-prune":  {"archive", "prune", archived, "--keep", "1s"},
 		"snapshot-x-archive-copy":   {"archive", "copy", archived, filepath.Join(t.TempDir(), "copy"), "--keep", "1h"},
 		"snapshot-x-archive-save":   {"save", filepath.Join(t.TempDir(), "newest.db"), "--from", archived},
 	} {

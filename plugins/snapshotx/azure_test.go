@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/test/support/azuretest"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -47,8 +48,12 @@ func TestAzure(t *testing.T) {
 	if !strings.Contains(string(db), "first") || strings.Contains(string(db), "second") {
 		t.Error("this is not the state at revision 101")
 	}
-	must("", "archive", "prune", place, "--keep", "0s", "--yes")
-	must("Snapshots: 1,", "status", place)
+
+	const aged = "azure://backups/aged"
+	t.Setenv("ETCDCTL_ARCHIVE_KEY", "")
+	must("", "archive", "copy", threeDays(t, archive.Key{}), aged)
+	must("", "archive", "prune", aged, "--keep", "1s", "--yes")
+	must("Snapshots: 2,", "status", aged)
 }
 
 // TestAzureEmptied destroys an archive in each way from which Azure can bring it back. Commands either read the earlier

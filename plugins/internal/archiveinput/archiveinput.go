@@ -268,6 +268,7 @@ func (a *Access) warn(format string, args ...any) {
 // Codes returns the exit codes for errors of archives.
 func Codes() exitcode.Table {
 	return exitcode.Table{
+		{Is: ErrKeepsLess, Code: exitcode.Refused}, // first, because it can wrap the error of a store
 		{Is: bucket.ErrURL, Code: exitcode.BadUsage},
 		{Is: bucket.ErrSetting, Code: exitcode.BadUsage},
 		{Is: archive.ErrMoment, Code: exitcode.BadUsage},
@@ -275,6 +276,7 @@ func Codes() exitcode.Table {
 		{Is: archive.ErrForged, Code: exitcode.Integrity},
 		{Is: archive.ErrGap, Code: exitcode.Integrity},
 		{Is: archive.ErrAmbiguous, Code: exitcode.Refused},
+		{Is: errMissed, Code: exitcode.Integrity},
 		{Is: errSuperseded, Code: exitcode.Refused},
 		{Is: archive.ErrOtherArchive, Code: exitcode.Refused},
 	}

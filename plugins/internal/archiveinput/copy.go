@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/durable"
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -37,7 +38,9 @@ command keeps failing until damage is fixed, or accepted with --accept-damage.
 
 With --keep, copy then deletes from TO what archive prune would delete. Without
 --keep, it deletes nothing. With --keep and --all, it also brings back what was
-pruned in TO, as far as this policy keeps it.
+pruned in TO, as far as this policy keeps it. If the policy keeps less than the
+one that TO has recorded, copy changes nothing and exits with 6, unless
+--give-up names the tiers that lose data.
 
 For settings of TO alone, put TO_ before the name of an environment variable,
 such as TO_AWS_ENDPOINT_URL and TO_AWS_ACCESS_KEY_ID. TO then gets none of the
@@ -127,22 +130,30 @@ func (c *Copy) Run(ctx context.Context, access *Access) (Copied, error) {
 	}
 	to.Key = from.Key
 
-	guard := c.guard(destination, to)
-	if _, err := guard.check(ctx); errors.Is(err, errSuperseded) {
+	guard := c.guard(destination, to, c.retype(access.Writing))
+	if _, err := guard.check(ctx); errors.Is(err, errSuperseded) || errors.Is(err, ErrKeepsLess) {
 		return Copied{}, err
 	} else if err != nil {
 		return Copied{}, aboutDestination(c.To, err)
 	}
 
+	if unencrypted := !from.Key.Encrypts() && !from.NeedsKey(ctx); unencrypted {
+		if err := bucket.ProbeEncryption(ctx, to.Bucket); err != nil {
+			return Copied{}, aboutDestination(c.To, err)
+		}
+	}
+
 	options := archive.CopyOptions{All: c.All, Accept: c.Accept, Progress: access.progress()}
 	if !c.IsZero() {
-		options.Policy = c.at(time.Now())
+		if options.Policy, err = c.at(ctx, from, time.Now()); err != nil {
+			return Copied{}, ExplainKey(ctx, source, from, c.From, err)
+		}
 	}
 
 	done, err := from.Copy(ctx, to, options)
 	var earlier Pruned // what was deleted to make room
 	if isFull(err) && errors.As(err, new(archive.DestinationError)) && !c.IsZero() {
-		if earlier = c.makeRoom(ctx, guard); earlier.Size > 0 {
+		if earlier = c.makeRoom(ctx, guard, from); earlier.Size > 0 {
 			done, err = from.Copy(ctx, to, options)
 		}
 	}
@@ -153,10 +164,6 @@ func (c *Copy) Run(ctx context.Context, access *Access) (Copied, error) {
 	copied := resultOf(done)
 	copied.All = c.All
 	copied.stale = StaleWarning(c.From, copied.Until)
-	if done.Missed > 0 {
-		access.warn("warning: %s has pruned %s or their changes before they were copied, although the copy should keep them: copy more often, or keep more in the source",
-			c.From, output.Count(done.Missed, "snapshot"))
-	}
 	if !done.Sealed {
 		access.warn("warning: without a key, only digests and names were checked, so forged objects would be copied. Give the writing key: --archive-key FILE")
 	}
@@ -165,7 +172,7 @@ func (c *Copy) Run(ctx context.Context, access *Access) (Copied, error) {
 		return copied, guard.adopt(ctx)
 	}
 
-	pruned, listErr, err := (&Prune{Policy: c.Policy, Yes: true}).run(ctx, guard)
+	pruned, listErr, err := (&Prune{Policy: c.Policy, Yes: true}).run(ctx, guard, to)
 	if err != nil {
 		return copied, fmt.Errorf("everything was copied, but %s was not pruned: %w", c.To, err)
 	}
@@ -180,12 +187,21 @@ func (c *Copy) Run(ctx context.Context, access *Access) (Copied, error) {
 	return copied, nil
 }
 
+// retype returns the function that writes this command with another policy.
+func (c *Copy) retype(w Writing) Retype {
+	return func(other Policy) hint.Command {
+		return other.AddTo(hint.Archive("copy", c.From, c.To), "").When(c.All, "all").When(c.Accept, "accept-damage").
+			Flag("sse", w.SSE).Flag("sse-kms-key-id", w.SSEKeyID).Flag("limit-upload", w.LimitUpload)
+	}
+}
+
 // isFull reports whether an error means that a disk has no space for an object.
 func isFull(err error) bool { return durable.DiskFull(err) || errors.Is(err, newfile.ErrNoSpace) }
 
-// makeRoom prunes a full copy. Usually that is the last step, which a full disk would prevent in every run.
-func (c *Copy) makeRoom(ctx context.Context, guard *policyGuard) Pruned {
-	pruned, _, err := (&Prune{Policy: c.Policy, Yes: true}).run(ctx, guard)
+// makeRoom prunes a full copy. Usually that is the last step, which a full disk would prevent in every run. The
+// policy counts back from the end of the source, because the end of a full copy does not advance.
+func (c *Copy) makeRoom(ctx context.Context, guard *policyGuard, from *archive.Archive) Pruned {
+	pruned, _, err := (&Prune{Policy: c.Policy, Yes: true}).run(ctx, guard, from)
 	switch {
 	case err == nil && pruned.Size > 0:
 		guard.access.warn("%s was full, so its policy was applied first", c.To)
@@ -218,8 +234,15 @@ func resultOf(done archive.Copied) Copied {
 	return copied
 }
 
-// Failure returns an error if objects were left out. Call it after the result is printed.
+// errMissed is returned if the source has pruned data before it was copied.
+var errMissed = errors.New("the copy has a gap")
+
+// Failure returns an error if objects were left out, or came too late. Call it after the result is printed.
 func (c *Copy) Failure(copied Copied) error {
+	if len(copied.Damaged) == 0 && copied.Missed > 0 {
+		return output.WithHint(fmt.Errorf("%w: %s has pruned %s or their changes before they were copied, although the copy should keep them",
+			errMissed, c.From, output.Count(copied.Missed, "snapshot")), "copy more often, or keep more in the source. The next run does not report this gap again")
+	}
 	if len(copied.Damaged) == 0 {
 		return nil
 	}
@@ -245,6 +268,9 @@ func (c Copied) Words() string {
 
 	list("Not copied", c.Damaged)
 	list("Accepted", c.Accepted)
+	if c.Missed > 0 {
+		fmt.Fprintf(&text, "Not copied: %s or their changes, which the source had already pruned\n", output.Count(c.Missed, "snapshot"))
+	}
 
 	if c.Objects > 0 && c.Snapshots+c.Segments == 0 {
 		fmt.Fprintf(&text, "Copied %s, such as descriptions and records\n", output.Count(c.Objects, "small object"))

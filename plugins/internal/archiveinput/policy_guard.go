@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/internal/archive/jobid"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -21,19 +20,22 @@ var errSuperseded = errors.New("the policy of this job was superseded")
 type policyGuard struct {
 	access  *Access
 	archive *archive.Archive
+	policy  *Policy
 	keeps   retention
+	retype  Retype
 	job     jobid.ID // "": the run is not a job of archive install
 	warned  []string
 
+	passed     bool // check has succeeded before
 	unrecorded bool // the credentials do not allow the first record, and no job relies on it
 	postponed  bool // the disk was full, so adopt has to be called again after prune
 }
 
-// guard returns the guard for a run of this process, after it has warned of likely mistakes in the flags.
-func (p *Policy) guard(access *Access, a *archive.Archive) *policyGuard {
-	g := &policyGuard{access: access, archive: a, keeps: p.retention(), job: jobid.ID(os.Getenv(jobid.Variable))}
-	for _, mistake := range p.Mistakes() {
-		g.warn("%s", mistake)
+// guard returns the guard for a run of this process, after it has warned of flags without an effect.
+func (p *Policy) guard(access *Access, a *archive.Archive, retype Retype) *policyGuard {
+	g := &policyGuard{access: access, archive: a, policy: p, keeps: p.retention(), retype: retype, job: jobid.ID(os.Getenv(jobid.Variable))}
+	for _, text := range p.Redundant() {
+		g.warn("%s", text)
 	}
 	return g
 }
@@ -63,7 +65,7 @@ func (h policyHistory) has(r retention) bool {
 func (g *policyGuard) readHistory(ctx context.Context) (h policyHistory, err error) {
 	for r, err := range g.archive.Policies(ctx) {
 		if err != nil {
-			return h, fmt.Errorf("read the last policy of %s: %w", g.archive.Bucket.URL(), err)
+			return h, fmt.Errorf("read its record: %w", err)
 		}
 
 		if h.newest.Number == 0 {
@@ -99,8 +101,8 @@ func (g *policyGuard) superseded(h policyHistory) bool {
 	return mayBeOld && g.keeps.keepsLess(*h.last)
 }
 
-// check warns if the run keeps less than the last policy, and refuses a superseded job. It returns the number for the
-// record of the run, or 0 if it needs none.
+// check refuses a superseded job, and a policy that keeps less than the recorded one without consent. It returns the
+// number for the record of the run, or 0 if it needs none.
 func (g *policyGuard) check(ctx context.Context) (next int64, err error) {
 	if g.job == "" && !g.keeps.deletes() {
 		return 0, nil
@@ -108,12 +110,7 @@ func (g *policyGuard) check(ctx context.Context) (next int64, err error) {
 
 	h, err := g.readHistory(ctx)
 	if err != nil {
-		deletingJob := g.job != "" && g.keeps.deletes()
-		if ctx.Err() != nil || deletingJob {
-			return 0, err
-		}
-		g.warn("it is not known whether this policy keeps less than the last one: %v", err)
-		return 0, nil
+		return 0, g.consentToUnread(ctx, err)
 	}
 
 	currentJob := h.known && !h.replaced
@@ -126,8 +123,48 @@ func (g *policyGuard) check(ctx context.Context) (next int64, err error) {
 		return 0, nil
 	}
 
-	g.warnOfChange(h)
+	if err := g.consent(ctx, h); err != nil {
+		return 0, err
+	}
+	g.passed = true
 	return h.newest.Number + 1, nil
+}
+
+// consent returns ErrKeepsLess unless the user has consented to all that the policy gives up.
+func (g *policyGuard) consent(ctx context.Context, h policyHistory) error {
+	previous := previousPolicy{of: g.archive.Bucket.URL(), keeps: h.last}
+	if h.newest.Damaged {
+		previous.unknown = output.WithHint(errors.New("its last record in the directory policies/ is damaged, or was sealed with another key"), "check the URL and the key")
+	}
+
+	// A copy has no record, and neither has an archive whose credentials could not store one. After the first check,
+	// this run may have copied such snapshots itself.
+	if h.newest.Number == 0 && g.keeps.deletes() && !g.keeps.hasTiers() && !g.passed {
+		kept, err := g.archive.HasKept(ctx)
+		if err != nil {
+			return err
+		}
+		if kept {
+			previous.unknown = output.WithHint(errors.New("it has daily, weekly or monthly snapshots, but no record of the policy that has kept them"),
+				"to keep these snapshots, add the flags for their tiers")
+		}
+	}
+	return g.policy.consentTo(previous, g.retype)
+}
+
+// consentToUnread is consent for an archive whose records could not be read. If its store does not work at all, that
+// is the error.
+func (g *policyGuard) consentToUnread(ctx context.Context, cause error) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	for _, err := range g.archive.Bucket.List(ctx, "", "") {
+		if err != nil {
+			return err
+		}
+		break
+	}
+	return g.policy.consentTo(previousPolicy{of: g.archive.Bucket.URL(), unknown: cause}, g.retype)
 }
 
 func (g *policyGuard) refusal(h policyHistory) error {
@@ -138,21 +175,6 @@ func (g *policyGuard) refusal(h policyHistory) error {
 	}
 	return output.WithHint(err, "a restore may have brought back an old CronJob: run archive install with the policy that you want. "+
 		"With GitOps, apply the current manifest. To confirm the policy of this job, run its command once without %s", jobid.Variable)
-}
-
-func (g *policyGuard) warnOfChange(h policyHistory) {
-	url := g.archive.Bucket.URL()
-	if h.newest.Damaged {
-		g.warn("the last policy of %s is not known: its record is damaged, or was sealed with another key", url)
-	}
-	if h.last == nil || !g.keeps.keepsLess(*h.last) {
-		return
-	}
-	back := "from a copy: " + hint.Archive("copy", "COPY", url).Switch("all").Shell(h.last.flags()).For(g.access.hints())
-	if _, versioned := g.archive.Bucket.(bucket.Versioned); versioned {
-		back = "from a versioned bucket: " + hint.Archive("repair", url).Switch("undo-prune").Switch("yes").For(g.access.hints()) + "; or " + back
-	}
-	g.warn("this policy keeps less than the last one of %s. Before: %s. Now: %s. To bring deleted data back %s", url, h.last, g.keeps, back)
 }
 
 // adopt is check, and then records the policy. A record that cannot be stored is not an error, because prune
@@ -181,7 +203,7 @@ func (g *policyGuard) adopt(ctx context.Context) error {
 		optional := next == 1 && (g.job == "" || g.job == jobid.Inherited)
 		g.unrecorded = optional && errors.Is(err, bucket.ErrDenied)
 		if err != nil && ctx.Err() == nil && !g.unrecorded {
-			g.warn("the policy was not recorded in the directory policies/, so a later policy that keeps less gets no warning: %v", err)
+			g.warn("the policy was not recorded in the directory policies/, so a later policy is not compared with it: %v", err)
 		}
 		return ctx.Err()
 	}
@@ -194,12 +216,25 @@ func (g *policyGuard) record(ctx context.Context, number int64) error {
 	})
 }
 
-// Install records the policy for a new job with an ID, which supersedes all other jobs. It returns the ID that the job
-// must use: the recorded one if the policy is unchanged, and otherwise id. The zero Policy keeps everything.
-func (p *Policy) Install(ctx context.Context, access *Access, a *archive.Archive, id jobid.ID) (jobid.ID, error) {
+// CheckInstall returns ErrKeepsLess if Install would refuse the policy. It changes nothing. recorded reports whether the
+// archive has the record of a policy.
+func (p *Policy) CheckInstall(ctx context.Context, a *archive.Archive, retype Retype) (recorded bool, err error) {
 	a.Admit(ctx)
 
-	g := &policyGuard{access: access, archive: a, keeps: p.retention()}
+	g := &policyGuard{archive: a, policy: p, keeps: p.retention(), retype: retype}
+	h, err := g.readHistory(ctx)
+	if err != nil {
+		return false, g.consentToUnread(ctx, err)
+	}
+	return h.newest.Number > 0, g.consent(ctx, h)
+}
+
+// Install records the policy for a new job with an ID, which supersedes all other jobs. It returns the ID that the job
+// must use: the recorded one if the policy is unchanged, and otherwise id. The zero Policy keeps everything.
+func (p *Policy) Install(ctx context.Context, a *archive.Archive, id jobid.ID, retype Retype) (jobid.ID, error) {
+	a.Admit(ctx)
+
+	g := &policyGuard{archive: a, policy: p, keeps: p.retention(), retype: retype}
 	h, err := g.readHistory(ctx)
 	switch {
 	case err != nil:
@@ -210,7 +245,9 @@ func (p *Policy) Install(ctx context.Context, access *Access, a *archive.Archive
 		return jobid.ID(h.newest.Job), nil
 	}
 
-	g.warnOfChange(h)
+	if err := g.consent(ctx, h); err != nil {
+		return id, err
+	}
 	g.job = id
 	return id, g.record(ctx, h.newest.Number+1)
 }

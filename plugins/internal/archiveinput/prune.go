@@ -29,9 +29,12 @@ of a timeline is kept with its changes, whatever its age, unless only a
 compaction has ended that timeline.
 
 With --keep-daily, --keep-weekly or --keep-monthly, the first snapshot of each
-such period (in UTC) stays longer, without its changes. Give these flags every
-time: without them, prune deletes those snapshots. The archive remembers its
-last policy, and prune warns if it keeps less than that.
+such period (in UTC) stays longer, without its changes. All times count back
+from the end of the archive, or from now if that is earlier.
+
+The archive records its policy. If the flags keep less than that, or the record
+cannot be read, prune deletes nothing and exits with 6. To shorten a policy,
+name the tiers that lose data in --give-up, once. --yes does not imply that.
 
 Give a key of the archive; the writing key is enough. prune authenticates its
 records with it, so that readers do not report the deleted objects as lost. Use
@@ -42,14 +45,6 @@ need this permission. If prune is interrupted, run it again.`
 func (p *Prune) AddFlags(fs *pflag.FlagSet) {
 	p.Policy.AddFlags(fs)
 	fs.BoolVar(&p.Yes, "yes", false, "delete")
-}
-
-// Validate reports invalid and missing flags. --keep alone may be in minutes, as in the first release.
-func (p *Prune) Validate() error {
-	if p.Daily+p.Weekly+p.Monthly == "" {
-		return p.validateTimes()
-	}
-	return p.Policy.Validate()
 }
 
 // Pruned is the result of Prune.
@@ -84,46 +79,40 @@ func (p *Prune) Run(ctx context.Context, access *Access, url string) (pruned Pru
 	if err := access.findKeyFor(ctx, a, forWriting()); err != nil {
 		return pruned, nil, err
 	}
-	return p.run(ctx, p.guard(access, a))
+	retype := func(other Policy) hint.Command { return other.AddTo(hint.Archive("prune", url), "").When(p.Yes, "yes") }
+	return p.run(ctx, p.guard(access, a, retype), a)
 }
 
-// run is Run for the archive of a guard, which is open for writing.
-func (p *Prune) run(ctx context.Context, guard *policyGuard) (pruned Pruned, listErr, err error) {
+// run is Run for the archive of a guard, which is open for writing. The policy counts back from the end of another
+// archive, or of the same one.
+func (p *Prune) run(ctx context.Context, guard *policyGuard, endOf *archive.Archive) (pruned Pruned, listErr, err error) {
 	access := guard.access
 	a := guard.archive
 	now := time.Now()
 	progress := access.progress()
-	policy := p.at(now)
 
 	a.Admit(ctx) // the records of what is deleted need the secret of the archive
 	keyErr := a.CheckKey(ctx)
-	given := *a // keeps the given key
 	keyless := errors.Is(keyErr, archive.ErrKey) && !a.Key.Encrypts()
-	needlessKey := errors.Is(keyErr, archive.ErrKey) && !keyless && isUnencrypted(ctx, a)
-	if needlessKey {
-		guard.warn("%s is not encrypted, but a key was given: check the URL. If it is right, leave out --archive-key, and unset %s", a.Bucket.URL(), keyVariable)
+	if errors.Is(keyErr, archive.ErrKey) && !keyless && guard.needsNoKey(ctx) {
 		a.Key = archive.Key{}
 	} else if keyErr != nil && !keyless {
 		return pruned, nil, fmt.Errorf("nothing was deleted from %s: %w", a.Bucket.URL(), keyErr)
 	}
 
+	policy, err := p.at(ctx, endOf, now)
+	if err != nil {
+		return pruned, nil, err
+	}
 	plan, err := a.PlanPrune(ctx, policy, progress)
 	if errors.Is(err, archive.ErrEmpty) {
 		err = whyEmpty(ctx, *a, err)
 	}
 	if err == nil {
-		err = given.CheckRecords(ctx, plan) // a needless key must not thin out an archive, because the URL may be wrong
+		err = a.CheckRecords(ctx, plan)
 	}
-	if needlessKey && errors.Is(err, archive.ErrKey) {
-		err = fmt.Errorf("nothing was deleted from %s: %w", a.Bucket.URL(), keyErr)
-	}
-
 	if err == nil {
 		err = p.comparePolicy(ctx, guard, keyless)
-	}
-	if err == nil && !plan.Ended.IsZero() && now.Sub(plan.Ended) > 24*time.Hour && plan.Size() > 0 {
-		access.warn("warning: the archive ends at %s, before the period of --keep: check the archivers, and the clock of this machine",
-			plan.Ended.Local().Format("2006-01-02 15:04:05 -07:00"))
 	}
 
 	if err == nil && p.Yes {
@@ -154,24 +143,31 @@ func (p *Prune) run(ctx context.Context, guard *policyGuard) (pruned Pruned, lis
 		}
 	}
 
-	pruned.Unfinished, listErr = bucket.Sweep(ctx, a.Bucket, now.Add(-max(now.Sub(policy.Since), unfinishedFor)), p.Yes)
+	keep, _ := Age(p.Keep) // unfinished uploads restore nothing, so their age counts from now
+	pruned.Unfinished, listErr = bucket.Sweep(ctx, a.Bucket, now.Add(-max(keep, unfinishedFor)), p.Yes)
 	return pruned, listErr, ctx.Err()
 }
 
-// isUnencrypted reports whether an archive is known to need no key.
-func isUnencrypted(ctx context.Context, a *archive.Archive) bool {
-	keyless := &archive.Archive{Bucket: a.Bucket}
-	return keyless.CheckKey(ctx) == nil
+// needsNoKey reports whether the archive is not encrypted, and has recorded the policy of the run. A needless key may
+// mean that the URL is wrong, but an archive's own policy does it no harm.
+func (g *policyGuard) needsNoKey(ctx context.Context) bool {
+	keyless := &policyGuard{archive: &archive.Archive{Bucket: g.archive.Bucket}}
+	if keyless.archive.CheckKey(ctx) != nil {
+		return false
+	}
+	h, err := keyless.readHistory(ctx)
+	return err == nil && h.has(g.keeps)
 }
 
 // comparePolicy compares the policy with the last one. It records the policy if the run applies it to the whole archive.
 func (p *Prune) comparePolicy(ctx context.Context, guard *policyGuard, keyless bool) error {
-	if keyless {
-		guard.warn("without a key, prune cannot check that this is the right archive, and cannot record its policy or what it deletes. Give the writing key: --archive-key FILE")
-	} else if p.Yes && guard.archive.Line == "" {
+	if !keyless && p.Yes && guard.archive.Line == "" {
 		return guard.adopt(ctx)
 	}
 	_, err := guard.check(ctx)
+	if err == nil && keyless {
+		guard.warn("without a key, prune cannot record its policy or what it deletes. Give the writing key: --archive-key FILE")
+	}
 	return err
 }
 

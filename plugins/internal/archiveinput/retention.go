@@ -33,15 +33,27 @@ func retentionOf(r archive.PolicyRecord) retention {
 // deletes reports whether the policy ever deletes anything.
 func (r retention) deletes() bool { return r[everyMoment] != endless }
 
-// keepsLess reports whether r deletes anything that other keeps.
-func (r retention) keepsLess(other retention) bool {
+// lossUnknown is the value of --give-up for all that a policy keeps whose record is missing or cannot be read.
+const lossUnknown = "unknown"
+
+// losses returns the values of --give-up: one for each tier, in their order, and lossUnknown.
+func losses() []string { return []string{"changes", "daily", "weekly", "monthly", lossUnknown} }
+
+// lossesFrom returns the tiers of which r deletes something that other keeps, as values of --give-up.
+func (r retention) lossesFrom(other retention) (names []string) {
 	for tier, age := range other {
 		if r[tier] < age && !r.finerKeeps(tier, age) {
-			return true
+			names = append(names, losses()[tier])
 		}
 	}
-	return false
+	return names
 }
+
+// keepsLess reports whether r deletes anything that other keeps.
+func (r retention) keepsLess(other retention) bool { return len(r.lossesFrom(other)) > 0 }
+
+// hasTiers reports whether the policy keeps daily, weekly or monthly snapshots.
+func (r retention) hasTiers() bool { return r[daily]+r[weekly]+r[monthly] > 0 }
 
 // finerKeeps reports whether the finer tiers keep all that a tier would keep with an age. That age counts from the end
 // of a period. Weeks do not replace months, because they begin on other days.
@@ -80,22 +92,32 @@ func howLong(age int64) string {
 	return "for " + output.Count(int(age), "second")
 }
 
-// flags returns the flags for the policy, each after a space.
-func (r retention) flags() (text string) {
+// policy returns valid flags that keep at least as much as r. Earlier releases have also recorded --keep 0.
+func (r retention) policy() (p Policy) {
 	if !r.deletes() {
-		return ""
+		return p
 	}
-	for tier, f := range new(Policy).flags() {
-		age := r[tier]
-		switch {
-		case age == 0 && tier != everyMoment:
-		case age == endless:
-			text += fmt.Sprintf(" --%s %s", f.name, forever)
-		case age%seconds(day) == 0:
-			text += fmt.Sprintf(" --%s %dd", f.name, age/seconds(day))
-		default:
-			text += fmt.Sprintf(" --%s %s", f.name, time.Duration(age)*time.Second)
+	r[everyMoment] = max(r[everyMoment], 1)
+	for tier, f := range p.flags() {
+		if tier == everyMoment || r[tier] > r[everyMoment] {
+			*f.value = flagValue(r[tier])
 		}
 	}
-	return text
+	return p
+}
+
+// flagValue returns an age in seconds as the value of a flag, in the largest unit that is exact.
+func flagValue(age int64) string {
+	if age == endless {
+		return forever
+	}
+	for _, unit := range []struct {
+		name   string
+		length time.Duration
+	}{{"d", day}, {"h", time.Hour}, {"min", time.Minute}} {
+		if n := seconds(unit.length); age%n == 0 {
+			return fmt.Sprint(age/n, unit.name)
+		}
+	}
+	return fmt.Sprint(age, "s")
 }

@@ -17,7 +17,7 @@ func retentionFor(t *testing.T, flags string) retention {
 	return p.retention()
 }
 
-// TestKeepsLess also checks that the flags in the warning mean the earlier policy.
+// TestKeepsLess also checks that the flags in the refusal mean the earlier policy.
 func TestKeepsLess(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
@@ -36,8 +36,20 @@ func TestKeepsLess(t *testing.T) {
 		{"--keep 1d --keep-monthly forever", "--keep 1d --keep-daily forever", false},
 	} {
 		before := retentionFor(t, tc.before)
-		if retentionFor(t, tc.now).keepsLess(before) != tc.less || retentionFor(t, before.flags()) != before {
-			t.Errorf("%+v:%s", tc, before.flags())
+		printed := before.policy()
+		if retentionFor(t, tc.now).keepsLess(before) != tc.less || printed.retention() != before {
+			t.Errorf("%+v: %s", tc, printed.Args())
+		}
+	}
+}
+
+// TestRecordedByEarlierRelease checks that the printed flags are valid for policies that are now usage errors.
+func TestRecordedByEarlierRelease(t *testing.T) {
+	t.Parallel()
+	for flags, want := range map[string]string{"--keep 6m": "--keep=6min", "--keep 0 --keep-daily 2d": "--keep=1s --keep-daily=2d"} {
+		printed := retentionFor(t, flags).policy()
+		if got := strings.Join(printed.Args(), " "); got != want || printed.Validate() != nil {
+			t.Errorf("%s: %s, %v", flags, got, printed.Validate())
 		}
 	}
 }

@@ -46,8 +46,10 @@ pulled: this program is copied to the nodes, and runs in the API server's image.
 For GitOps, use --image.
 
 Run the command again to change a setting, and after a node has joined. Without
-a URL, it keeps the current one. If the new archivers are not ready within
---install-timeout, it rolls back to the previous ones.
+a URL, it keeps the current one. For the same URL, it also keeps --interval,
+--metrics, --secret, --sse, --sse-c-key and --limit-upload. To remove one, give
+--secret='', or the value none for the last three. If the new archivers are not
+ready within --install-timeout, it rolls back to the previous ones.
 
 URL is a directory on the control-plane nodes, s3://BUCKET/PREFIX (any
 S3-compatible storage) or azure://CONTAINER/PREFIX. The command asks before it
@@ -68,7 +70,8 @@ With --keep, a CronJob runs "archive prune" daily, with its own credentials.
 With --copy-to, a CronJob runs "archive copy" hourly, with variables such as
 TO_AWS_ACCESS_KEY_ID. If you install again without these flags, the CronJobs
 keep their settings. The archive records each new retention policy, so a CronJob
-that a restore brings back refuses to apply an outdated one.
+that a restore brings back refuses to apply an outdated one. A policy that keeps
+less than the current one needs --give-up, or --copy-give-up.
 
 With --statefulset, one archiver runs in the Deployment NAME-etcd-archive, in
 the StatefulSet's namespace, with the variables and Secrets of the etcd pods.
@@ -102,6 +105,7 @@ are no CronJobs.`,
 			if at, onNode := nodepath.Parse(o.URL); onNode { // other commands name the directory like this, and all nodes share it
 				o.URL = at.File
 			}
+			o.takeRemovals()
 			return command.Run(cmd, o)
 		},
 	}
@@ -123,11 +127,13 @@ type ArchiveInstallOptions struct {
 	DryRun      string
 	Timeout     time.Duration
 
-	prune, copy  jobFlags
-	keepPKI      bool
-	yes          bool
-	noProbe      bool
-	metricsGiven func() bool
+	prune, copy jobFlags
+	keepPKI     bool
+	yes         bool
+	noProbe     bool
+
+	own     *pflag.FlagSet // the flags that other commands for a cluster do not have
+	removed []string       // the flags that were given as none
 
 	key     archive.Key // of the archivers; zero if it is in the user's Secret
 	reached bool        // this machine has read the archive with the new credentials of the archivers
@@ -139,7 +145,16 @@ type ArchiveInstallOptions struct {
 
 // AddFlags adds the flags to fs.
 func (o *ArchiveInstallOptions) AddFlags(fs *pflag.FlagSet) {
+	o.own = pflag.NewFlagSet("", pflag.ContinueOnError)
+	o.own.SortFlags = fs.SortFlags
+	o.addOwnFlags(o.own)
+
 	o.ClusterOptions.AddFlags(fs)
+	fs.AddFlagSet(o.own)
+	o.StatefulSet.AddFlags(fs)
+}
+
+func (o *ArchiveInstallOptions) addOwnFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.Image, "image", "", "`IMAGE` with etcdctl-snapshot-x, instead of copying this program to the nodes (default with --dry-run: the image of this release)")
 	fs.StringVar(&o.Secret, "secret", "", "`NAME` of a Secret in the namespace of the archivers that has "+archivepods.KeyName+" and the AWS_ or AZURE_ variables, instead of a new one")
 	fs.BoolVar(&o.Unencrypted, "unencrypted", false, "do not encrypt the archive: everybody with access to it can read it")
@@ -158,8 +173,6 @@ func (o *ArchiveInstallOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.Lookup("dry-run").NoOptDefVal = "client"
 	fs.DurationVar(&o.Timeout, "install-timeout", 5*time.Minute, "how long to wait for the first snapshot; 0 does not wait")
 	command.OldName(fs, "timeout", "install-timeout")
-	o.StatefulSet.AddFlags(fs)
-	o.metricsGiven = func() bool { return fs.Changed("metrics") }
 }
 
 // Validate reports invalid and conflicting flags.
@@ -217,6 +230,9 @@ func (o *ArchiveInstallOptions) Run(ctx context.Context) error {
 
 	in, err := target.plan(ctx, cfg)
 	if err != nil {
+		return err
+	}
+	if err := o.keepInstalled(in); err != nil {
 		return err
 	}
 
@@ -369,6 +385,11 @@ func (o *ArchiveInstallOptions) prepare(ctx context.Context, in *installation) (
 			return err
 		}
 	}
+	for _, p := range in.plans {
+		if err := o.checkConsent(ctx, in, p); err != nil {
+			return err
+		}
+	}
 	return o.probeStores(ctx, in.Cluster, in.Config, in.plans)
 }
 
@@ -430,14 +451,19 @@ func (o *ArchiveInstallOptions) checkSecret(ctx context.Context, cluster *archiv
 		"create it first, or omit --secret to have it created"))
 }
 
+// archiverArguments returns the flags that the archivers get from this command.
+func (o *ArchiveInstallOptions) archiverArguments() []string {
+	args := append([]string{"--interval", o.Interval.String(), "--metrics", o.Metrics}, o.Archives.Arguments()...)
+	if o.Continue != "" {
+		args = append(args, "--continue", o.Continue)
+	}
+	return args
+}
+
 // describe returns the configuration without its secrets.
 func (o *ArchiveInstallOptions) describe() (cfg archivepods.Config, err error) {
 	cfg = archivepods.Config{URL: o.URL, Image: o.Image, Secret: o.Secret, Encrypted: !o.Unencrypted, Settings: map[string]string{}, Data: map[string][]byte{}}
-	cfg.Arguments = []string{"--interval", o.Interval.String(), "--metrics", o.Metrics}
-	cfg.Arguments = append(cfg.Arguments, o.Archives.Arguments()...)
-	if o.Continue != "" {
-		cfg.Arguments = append(cfg.Arguments, "--continue", o.Continue)
-	}
+	cfg.Arguments = o.archiverArguments()
 
 	if cfg.Directory, err = bucket.Directory(o.URL); err != nil {
 		return cfg, err

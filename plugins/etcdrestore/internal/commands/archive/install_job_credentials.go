@@ -49,12 +49,12 @@ func (p *jobPlan) environment(archivers archivepods.Config) func(string) string 
 	own := func(name string) string { return os.Getenv(p.flags.prefix() + name) }
 	if p.job.Kind == archivejobs.Copy {
 		destination := archiveinput.DestinationEnvironment(p.job.URL, p.job.To)
-		return func(name string) string {
+		return p.keepEncryption(func(name string) string {
 			if selectsIdentity(p.job.To, name) || strings.HasPrefix(name, "ETCDCTL_") {
 				return own(name)
 			}
 			return destination(name)
-		}
+		})
 	}
 
 	local, _ := bucket.SettingsFor(archivers.URL, os.Getenv) // with the paths of CA files on this machine; it has succeeded before

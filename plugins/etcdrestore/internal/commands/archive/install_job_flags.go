@@ -38,7 +38,8 @@ func (f *jobFlags) addFlags(fs *pflag.FlagSet, kind archivejobs.Kind) {
 	policy := pflag.NewFlagSet("", pflag.ContinueOnError)
 	f.policy.AddFlags(policy)
 	policy.VisitAll(func(flag *pflag.Flag) {
-		fs.Var(flag.Value, f.flag(flag.Name), "as --"+flag.Name+" `TIME`, for the copy")
+		placeholder, _ := pflag.UnquoteUsage(flag)
+		fs.Var(flag.Value, f.flag(flag.Name), "as --"+flag.Name+" `"+placeholder+"`, for the copy")
 	})
 }
 
@@ -70,10 +71,18 @@ func (f *jobFlags) given() bool { return f.remove || f.configures() }
 // configures reports whether the user has given a setting of the job.
 func (f *jobFlags) configures() bool { return f.requested() || f.schedule != "" || f.secret != "" }
 
+// policyPrefix returns the prefix of the flags for the job's policy.
+func (f *jobFlags) policyPrefix() string {
+	if f.kind == archivejobs.Copy {
+		return f.flag("")
+	}
+	return ""
+}
+
 // withOwnFlags returns a text about a policy with the names that its flags have for this job.
 func (f *jobFlags) withOwnFlags(text string) string {
 	if f.kind == archivejobs.Copy {
-		return strings.ReplaceAll(text, "--keep", "--copy-keep")
+		return strings.NewReplacer("--keep", "--copy-keep", "--give-up", "--copy-give-up").Replace(text)
 	}
 	return text
 }

@@ -60,8 +60,7 @@ func (o *ArchiveInstallOptions) planJobs(ctx context.Context, cluster *archivejo
 		}
 	}
 
-	o.warnOfPolicies(plans)
-	return plans, nil
+	return plans, o.validatePolicies(plans)
 }
 
 // describe sets the job without its credentials: the requested one, or else the installed one.
@@ -76,7 +75,8 @@ func (p *jobPlan) describe(url string) error {
 	case f.requested():
 		job.To = f.to
 		job.Policy = f.policy.Args()
-		job.ID = jobid.Manifest // recordPolicy replaces the ID
+		job.GiveUp = f.policy.GiveUp // recordPolicy removes it, unless the job has to record the policy
+		job.ID = jobid.Manifest      // recordPolicy replaces the ID
 	case p.before == nil:
 		return fmt.Errorf("%s is missing: --%s and --%s only configure its CronJob", f.request(), f.flag("schedule"), f.flag("secret"))
 	case archivejobs.NormalURL(p.before.URL) != archivejobs.NormalURL(url): // its policy was not meant for this archive
@@ -85,6 +85,7 @@ func (p *jobPlan) describe(url string) error {
 	default:
 		job.To = p.before.To
 		job.Policy = p.before.Policy
+		job.GiveUp = p.before.GiveUp
 		job.ID = cmp.Or(p.before.ID, jobid.Inherited)
 	}
 
@@ -106,7 +107,7 @@ func (p *jobPlan) change() string {
 	case !p.flags.requested():
 		return fmt.Sprintf("the CronJob still runs %s. To remove it, install again with --no-%s", jobCommand(p.job), p.job.Kind)
 	case jobCommand(p.job) != jobCommand(p.before):
-		return fmt.Sprintf("warning: the CronJob now runs %s instead of %s", jobCommand(p.job), jobCommand(p.before))
+		return fmt.Sprintf("the CronJob now runs %s instead of %s", jobCommand(p.job), jobCommand(p.before))
 	}
 	return ""
 }
@@ -136,7 +137,9 @@ func checkJobs(ctx context.Context, cluster archivejobs.Cluster, plans []*jobPla
 // applyJobs installs and removes the jobs, and returns the states that the cluster reports afterwards.
 func (o *ArchiveInstallOptions) applyJobs(ctx context.Context, in *installation) (states []archivejobs.State, err error) {
 	for _, p := range in.plans {
-		o.recordPolicy(ctx, in, p)
+		if err := o.recordPolicy(ctx, in, p); err != nil {
+			return nil, fmt.Errorf("the archivers are installed, but for the CronJob %s, %w", p.flags.kind.Name(), err)
+		}
 		if p.job != nil {
 			err = in.jobs.Apply(ctx, *p.job, in.Config)
 		} else {

@@ -4,46 +4,112 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
+	"strings"
+
+	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/internal/archive/jobid"
 	"github.com/etcd-restore/etcd-restore/internal/base/english"
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivejobs"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
-// warnOfPolicies warns of likely mistakes in the policies, and of a copy that runs too rarely for them.
-func (o *ArchiveInstallOptions) warnOfPolicies(plans []*jobPlan) {
-	for _, f := range []*jobFlags{&o.prune, &o.copy} {
-		for _, mistake := range f.policy.Mistakes() {
-			o.Say("warning: %s", f.withOwnFlags(mistake))
-		}
-	}
-
+// validatePolicies returns an error for a policy that its job would refuse, and for a copy that runs too rarely.
+func (o *ArchiveInstallOptions) validatePolicies(plans []*jobPlan) error {
 	jobs := map[archivejobs.Kind]*archivejobs.Job{}
 	for _, p := range plans {
 		jobs[p.flags.kind] = p.job
+		for _, text := range p.flags.policy.Redundant() {
+			o.Say("warning: %s", p.flags.withOwnFlags(text))
+		}
+		if p.job == nil || !p.job.Deletes() {
+			continue
+		}
+
+		policy, err := archiveinput.ParsePolicy(p.job.Policy) // it may be from an earlier release, or edited
+		if err = cmp.Or(err, policy.Validate()); err != nil {
+			return exitcode.Usage(output.WithHint(fmt.Errorf("nothing was changed: the CronJob %s has an invalid policy: %w", p.job.Kind.Name(), err),
+				"add %s with the whole policy, or --no-%s to remove the CronJob", p.flags.request(), p.job.Kind))
+		}
 	}
+
 	prunes := jobs[archivejobs.Prune]
 	copies := jobs[archivejobs.Copy]
 	if prunes == nil || copies == nil {
-		return
+		return nil
 	}
 	if keep, ok := archiveinput.Age(prunes.Keep()); ok && keep <= copies.LongestPause() {
-		o.Say("warning: archive prune can delete changes before they are copied: --keep is %s, and the --copy-schedule %q pauses for up to %s. Copy more often, or keep more",
-			prunes.Keep(), copies.Schedule, english.Period(copies.LongestPause()))
+		return exitcode.Usage(output.WithHint(
+			fmt.Errorf("nothing was changed: archive prune could delete changes before they are copied: --keep is %s, and the --copy-schedule %q pauses for up to %s",
+				prunes.Keep(), copies.Schedule, english.Period(copies.LongestPause())),
+			"give a longer --keep, or a --copy-schedule that copies more often"))
+	}
+	return nil
+}
+
+// checkConsent returns an error if a policy that the user has given keeps less than the previous one without consent. The
+// previous policy is the recorded one. If the archive has none, or this machine has no access to it, it is that of the
+// installed job. The job compares its policy with the record again before it deletes anything.
+func (o *ArchiveInstallOptions) checkConsent(ctx context.Context, in *installation, p *jobPlan) error {
+	if !p.flags.requested() || !p.job.Deletes() {
+		return nil
+	}
+
+	limited, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	recorded := false
+	a, err := o.openTarget(limited, in, p, *p.job)
+	if err == nil {
+		recorded, err = p.flags.policy.CheckInstall(limited, a, o.retype(p.flags))
+	}
+	if errors.Is(err, archiveinput.ErrKeepsLess) {
+		return err
+	}
+
+	sameTarget := p.before != nil && archivejobs.NormalURL(p.before.Target()) == archivejobs.NormalURL(p.job.Target())
+	if recorded || !sameTarget {
+		return ctx.Err()
+	}
+	installed, err := archiveinput.ParsePolicy(p.before.Policy)
+	if err != nil {
+		return nil //nolint:nilerr // a job with unknown flags has not applied any policy
+	}
+	return p.flags.policy.CheckAgainst(installed, "the CronJob "+p.job.Kind.Name(), o.retype(p.flags))
+}
+
+// retype returns the function that writes this command with another policy for one job.
+func (o *ArchiveInstallOptions) retype(job *jobFlags) archiveinput.Retype {
+	return func(other archiveinput.Policy) hint.Command {
+		c := hint.Plugin("archive install", o.URL)
+		o.own.VisitAll(func(f *pflag.Flag) {
+			name, ofJob := strings.CutPrefix(f.Name, job.policyPrefix())
+			if !f.Changed || ofJob && archiveinput.IsPolicyFlag(name) {
+				return
+			}
+			value := f.Value.String()
+			if list, is := f.Value.(pflag.SliceValue); is {
+				value = strings.Join(list.GetSlice(), ",")
+			}
+			c = c.Flag(f.Name+"=", value)
+		})
+		return other.AddTo(c, job.policyPrefix()).Shell(archiveinput.KeyFlags(&o.Archives))
 	}
 }
 
 // recordPolicy records a policy that the user has given in the archive of its job, and sets the ID of that job. After
-// --no-prune, the policy is to keep everything. A failure only causes a warning, because jobs also record their policy.
-func (o *ArchiveInstallOptions) recordPolicy(ctx context.Context, in *installation, p *jobPlan) {
+// --no-prune, the policy is to keep everything. Only a missing consent is an error, because jobs also record their policy.
+func (o *ArchiveInstallOptions) recordPolicy(ctx context.Context, in *installation, p *jobPlan) error {
 	job := *cmp.Or(p.job, p.before)
 	endsPruning := p.job == nil && job.Kind == archivejobs.Prune && archivejobs.NormalURL(job.URL) == archivejobs.NormalURL(o.URL)
 	if !p.flags.requested() && !endsPruning {
-		return
+		return nil
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
@@ -51,22 +117,25 @@ func (o *ArchiveInstallOptions) recordPolicy(ctx context.Context, in *installati
 	id := jobid.New()
 	a, err := o.openTarget(ctx, in, p, job)
 	if err == nil {
-		id, err = p.flags.policy.Install(ctx, &o.Archives, a, id)
+		id, err = p.flags.policy.Install(ctx, a, id, o.retype(p.flags))
 	}
 	if p.job != nil {
 		p.job.ID = id
 	}
 
-	if err == nil {
-		return
-	}
 	previousJobDeletes := p.before != nil && p.before.Deletes()
 	switch {
+	case err == nil && p.job != nil:
+		p.job.GiveUp = nil
+	case err == nil:
+	case errors.Is(err, archiveinput.ErrKeepsLess): // the record has changed since checkConsent
+		return err
 	case endsPruning:
 		o.Say("warning: if a restore brings the CronJob back, it prunes again, because its removal was not recorded in %s: %v", job.Target(), err)
 	case job.Deletes() || previousJobDeletes:
 		o.Say("the first run of the CronJob %s records its policy in %s, which this machine could not do: %v", job.Kind.Name(), job.Target(), err)
 	}
+	return nil
 }
 
 // openTarget opens the archive that a job changes, with the key of the archivers.

@@ -91,6 +91,11 @@ func (o *ArchiveInstallOptions) useCredentials(ctx context.Context, cfg *archive
 		cfg.Data[name] = []byte(value)
 	}
 
+	if err == nil && identity.Session {
+		return false, exitcode.Usage(output.WithHint(errors.New("nothing was changed: these credentials have a session token, so they expire within hours, and the backup would stop"),
+			"set permanent credentials for the cluster, or give a Secret that you renew with --secret. Without any credentials on this machine, the archivers keep theirs, or use the cloud identity of their nodes"))
+	}
+
 	if !identity.Own {
 		if err == nil && identity.Temporary {
 			o.Say("warning: these credentials are temporary: create permanent credentials for the cluster")

@@ -24,7 +24,11 @@ func NewCmdArchivePrune(streams cli.Streams, opts *cli.Options) *cobra.Command {
 
   # Keep every point in time for 14 days, one a day for 90, then one a month
   kubectl etcd-restore archive prune s3://backups/prod --yes \
-    --keep 14d --keep-daily 90d --keep-monthly forever`,
+    --keep 14d --keep-daily 90d --keep-monthly forever
+
+  # Stop keeping the monthly snapshots
+  kubectl etcd-restore archive prune s3://backups/prod --yes \
+    --keep 14d --keep-daily 90d --give-up monthly`,
 		Annotations: map[string]string{cli.AnnotationCluster: "", archiveinput.Whole: ""},
 		Args:        optional(oneURL),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {

@@ -25,7 +25,7 @@ func (inSet) validate(o *ArchiveInstallOptions) error {
 		return errors.New("the CronJobs of --keep and --copy-to are for a control plane: with --statefulset, run archive prune and archive copy yourself")
 	case directory != "":
 		return fmt.Errorf("%s is a directory: with --statefulset, give the URL of a bucket, such as s3://backups/prod", o.URL)
-	case o.metricsGiven() && o.Metrics != podMetrics:
+	case o.own.Changed("metrics") && o.Metrics != podMetrics:
 		return errors.New("with --statefulset, --metrics is always " + podMetrics + ", at the address of the archiver's pod")
 	}
 	return nil

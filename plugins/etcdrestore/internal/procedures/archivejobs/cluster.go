@@ -102,6 +102,8 @@ func (j *Job) readArguments(args []string) {
 			j.URL = arg
 		case i == 3 && j.Kind == Copy:
 			j.To = arg
+		case strings.HasPrefix(arg, giveUpFlag):
+			j.GiveUp = strings.Split(strings.TrimPrefix(arg, giveUpFlag), ",")
 		case !strings.HasPrefix(arg, "--keep"):
 		case strings.Contains(arg, "=") || i == len(args)-1:
 			j.Policy = append(j.Policy, arg)

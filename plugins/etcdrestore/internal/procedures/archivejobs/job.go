@@ -56,6 +56,7 @@ type Job struct {
 	URL      string   // of the archive
 	To       string   // URL of the copy; "" for Prune
 	Policy   []string // the --keep flags, each as --NAME=VALUE
+	GiveUp   []string // the values of --give-up, if the first run has to record a policy that keeps less
 	Schedule string   // in the format of cron
 	ID       jobid.ID // "": an earlier release has installed the job
 
@@ -173,12 +174,18 @@ func (j Job) complete(pod *corev1.PodSpec, archivers archivepods.Config) error {
 	return nil
 }
 
+// giveUpFlag begins the argument with Job.GiveUp.
+const giveUpFlag = "--give-up="
+
 func (j Job) arguments(encrypted bool) []string {
 	args := []string{"archive", string(j.Kind), j.URL}
 	if j.Kind == Copy {
 		args = append(args, j.To)
 	}
 	args = append(args, j.Policy...)
+	if len(j.GiveUp) > 0 {
+		args = append(args, giveUpFlag+strings.Join(j.GiveUp, ","))
+	}
 	if j.Kind == Prune {
 		args = append(args, "--yes")
 	}

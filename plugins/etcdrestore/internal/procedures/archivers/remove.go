@@ -12,8 +12,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 )
 
-// Remove removes the CronJobs and the archivers, and returns the deleted objects. The CronJobs come first, because a job
-// would continue to delete from an archive that no longer grows.
+// Remove removes the CronJobs and the archivers, and returns the deleted objects. The CronJobs come first, so that none
+// is left if a later step fails.
 func Remove(ctx context.Context, w fleet.Workstation, pods *archivepods.Cluster, jobs archivejobs.Cluster) ([]string, error) {
 	var removedJobs []string
 	for _, kind := range archivejobs.Kinds() {

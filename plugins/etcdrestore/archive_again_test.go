@@ -1,0 +1,130 @@
+package etcdrestore_test
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	appsv1 "k8s.io/api/apps/v1"
+
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
+)
+
+// TestInstallKeepsSettings checks which flags the archivers have after each further installation.
+func TestInstallKeepsSettings(t *testing.T) {
+	p, install := installing(t)
+	const kms = "--interval 30s --metrics :9379 --sse aws:kms --sse-kms-key-id one"
+	for _, step := range []struct{ flags, want string }{
+		{kms + " --limit-upload 2MiB --continue 20261218T000000.000Z-ABCDEFGH --no-probe", ""},
+		{"", kms + " --limit-upload 2MiB"},
+		{"--sse aws:kms --limit-upload none", kms},
+		{"--sse AES256 --interval 10s", "--interval 10s --metrics :9379 --sse AES256"},
+		{"--sse none --metrics 127.0.0.1:9379", "--interval 10s --metrics 127.0.0.1:9379"},
+	} {
+		got := install(strings.Fields(step.flags)...)
+		var set appsv1.DaemonSet
+		p.get(t, ofSet, &set)
+		if got.code != 0 {
+			t.Fatalf("%s: %+v", step.flags, got)
+		}
+		if args := strings.Join(set.Spec.Template.Spec.Containers[0].Args, " "); step.want != "" && !strings.Contains(args, step.want+" --archive-key") {
+			t.Errorf("%s: %s", step.flags, args)
+		}
+	}
+
+	p.objects[ofSecrets+"mine"] = p.objects[ofSecret]
+	for _, step := range []struct {
+		flags string
+		mine  bool
+	}{{"--secret mine", true}, {"", true}, {"--secret=", false}, {"", false}} {
+		if got := install(strings.Fields(step.flags)...); got.code != 0 || strings.Contains(p.spec(), `"secretName":"mine"`) != step.mine {
+			t.Errorf("%+v: %+v", step, got)
+		}
+	}
+}
+
+// TestCopyJobKeepsEncryption rotates the credentials of the copy.
+func TestCopyJobKeepsEncryption(t *testing.T) {
+	p, install := installing(t)
+	for _, step := range []struct {
+		variable  string
+		encrypted bool
+	}{{"AES256", true}, {"", true}, {"none", false}} {
+		setCredentials(t, "TO_", "COPIER"+strings.ToUpper(step.variable))
+		t.Setenv("TO_ETCDCTL_SSE", step.variable)
+		got := install("--copy-to", "s3://second/copy")
+		var job any
+		p.get(t, ofCronJobs+copyJob, &job)
+		if got.code != 0 || strings.Contains(fmt.Sprint(job), "name:TO_ETCDCTL_SSE value:AES256") != step.encrypted {
+			t.Errorf("%+v: %+v", step, got)
+		}
+	}
+}
+
+// TestInstallRefusesSession checks that credentials which expire within hours never replace those of the archivers.
+func TestInstallRefusesSession(t *testing.T) {
+	p, install := installing(t)
+	t.Setenv("AWS_SESSION_TOKEN", "token")
+	if got := install(); got.code != 2 || !says(got, "expire") || p.writes > 0 {
+		t.Errorf("%+v", got)
+	}
+}
+
+// TestInstallShorterPolicy shortens the policies of both jobs, with the commands that the refusals print.
+func TestInstallShorterPolicy(t *testing.T) {
+	need.Long(t)
+	old, err := filepath.Abs("../../pkg/archive/testdata/v2")
+	kit.Must(t, err)
+	p, install := installing(t)
+	store := watchStore(t, "AWS_ENDPOINT_URL_S3")
+	store.fill(t, filepath.Join(old, "archive"))
+	second := watchStore(t, "TO_AWS_ENDPOINT_URL")
+	setCredentials(t, "PRUNE_", "PRUNER")
+	setCredentials(t, "TO_", "COPIER")
+	with := func(flags string) transcript {
+		return install(append(strings.Fields(flags), "--archive-key", filepath.Join(old, "archive-read.key"))...)
+	}
+	const long = "--keep 14d --keep-monthly forever --copy-to s3://second/copy --copy-keep 7d --copy-keep-daily 90d"
+	if got := with(long); got.code != 0 {
+		t.Fatalf("%+v", got)
+	}
+
+	for job, flags := range map[string]string{pruneJob: "--keep 30d --yes", copyJob: "--copy-to s3://second/copy --copy-keep 7d"} {
+		p.writes = 0
+		got := with(flags)
+		printed := regexp.MustCompile(`(?m)etcd-restore (archive install .*)$`).FindAllStringSubmatch(got.err, -1)
+		if got.code != 6 || p.writes > 0 || len(printed) != 2 {
+			t.Fatalf("%s: %+v", flags, got)
+		}
+		for i, command := range printed {
+			got := run(t, strings.Fields(command[1])...)
+			if args := p.command(t, job); got.code != 0 || strings.Contains(args, "--keep-") != (i == 0) || strings.Contains(args, "--give-up") {
+				t.Fatalf("%s: %+v\n%s", command[1], got, args)
+			}
+			p.runJob(t, job)
+		}
+	}
+
+	// The record cannot be read.
+	store.refuse(func(_ string, r *http.Request) bool { return strings.Contains(r.URL.String(), "policies") })
+	if got := with("--keep 60d"); got.code != 6 || !says(got, "--give-up unknown") {
+		t.Errorf("%+v", got)
+	}
+	p.expectJob(t, pruneJob, 6, "it is not known whether")
+
+	// This machine has no access to the copy, so its job gets the consent.
+	second.refuse(func(string, *http.Request) bool { return true })
+	const shorter = "--no-probe --copy-to s3://second/copy --copy-keep 3d"
+	if got := with(shorter); got.code != 6 || !says(got, "the CronJob "+copyJob) {
+		t.Errorf("%+v", got)
+	}
+	if got := with(shorter + " --copy-give-up changes"); got.code != 0 {
+		t.Errorf("%+v", got)
+	}
+	second.refuse(func(string, *http.Request) bool { return false })
+	p.runJob(t, copyJob)
+}
