@@ -186,10 +186,10 @@ func (d *database) commit() error {
 	if d.tx == nil {
 		return nil
 	}
-	tx := d.tx
-	d.tx = nil
+	err := d.tx.Commit()
+	d.tx = nil // only now, so that close ends the transaction after a panic, instead of waiting for it
 	d.bytes = 0
-	return tx.Commit()
+	return err
 }
 
 // put adds a change, which must follow all earlier ones. The caller must not modify value until the next
