@@ -144,6 +144,9 @@ func (o *SaveOptions) saveArchived(ctx context.Context, url, text string, report
 	}
 	defer past.Close()
 	reporter.Finish()
+	if err := archiveinput.Check(a, url, past, moment); err != nil {
+		return err
+	}
 	archiveinput.Warn(o.streams.ErrOut, past, moment)
 
 	from := source{name: url, write: func(w *scratch.File) error { return past.Make(ctx, w, w.OS()) }}
