@@ -120,6 +120,16 @@ func TestNeedlessBase(t *testing.T) {
 		}
 	})
 
+	t.Run("of another history", func(t *testing.T) {
+		other := alone(1, 1)
+		other.applied, other.term, other.keys = 4, 1, names(3)
+		dir := alone(5, 9).make(t)
+		_, err := fails(t, Config{Sources: sources(dir), Base: datadir.DBPath(other.make(t))}, ErrConflict)
+		if advice := hint.Of(err); !strings.Contains(advice, "salvage "+dir) || strings.Contains(advice, "--base") {
+			t.Errorf("%v: %s", err, advice)
+		}
+	})
+
 	t.Run("missing", func(t *testing.T) {
 		cfg := Config{Sources: sources(alone(5, 9).make(t)), Base: filepath.Join(t.TempDir(), "none")}
 		if _, err := fails(t, cfg, os.ErrNotExist); !strings.Contains(hint.Of(err), "omit --base") {

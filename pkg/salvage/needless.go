@@ -1,29 +1,40 @@
 package salvage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+
+	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 )
 
 // electBest is elect. If the log cannot be replayed on the user's base, or only in part, it prefers a member's database
-// that leads further. A base that contradicts the log remains an error.
+// that leads further. A base that contradicts the log remains an error, because the user may have given the wrong directory.
 func electBest(ctx context.Context, cfg Config) (*election, error) {
 	based, err := elect(ctx, cfg)
-	if err != nil || based.base == nil {
+	if based.base == nil || err != nil && !errors.Is(err, ErrConflict) {
 		return based, err
 	}
 
-	why := based.winner.dbErr
-	if errors.Is(why, ErrConflict) || why == nil && based.lost() == nil {
+	why := err
+	if why == nil {
+		why = based.winner.dbErr
+	}
+	if why == nil && based.lost() == nil {
 		return based, nil
 	}
 
 	cfg.Base = ""
-	plain, err := elect(ctx, cfg)
-	if err != nil || plain.winner.dbErr != nil || why == nil && plain.lost() != nil {
+	plain, plainErr := elect(ctx, cfg)
+	better := plainErr == nil && plain.winner.dbErr == nil && (why != nil || plain.lost() == nil)
+	switch {
+	case !better:
 		plain.close()
-		return based, ctx.Err()
+		return based, cmp.Or(ctx.Err(), err)
+	case errors.Is(why, ErrConflict):
+		plain.close()
+		return based, hint.New(why, "the base has another history, for example from before a restore. The directories do not need it: %s", command(cfg, nil))
 	}
 
 	if why == nil {

@@ -32,7 +32,7 @@ func TestMisdatedTimeIsRefused(t *testing.T) {
 	c := archivetest.New(t, archive.Key{}, time.Date(2026, 12, 20, 8, 0, 0, 0, time.UTC))
 	c.Base()
 	c.Put("key", nil)
-	c.Away()
+	c.Restored(archive.Forgotten)
 	c.Now = c.Now.AddDate(0, 0, -20)
 	c.Base()
 
