@@ -60,7 +60,7 @@ func (c *ControlPlane) replace(away []string) (a advice) {
 		return a
 	}
 
-	a.Note("only for nodes that are reinstalled or gone; then join the new machines with kubeadm")
+	a.Note("only for nodes that are gone or reinstalled; then join the new machines with kubeadm")
 	for _, name := range away {
 		a.Append(c.deleteNode(name))
 	}

@@ -61,6 +61,7 @@ func TestRecoverWithSteps(t *testing.T) {
 		requireRecovered(t, recovered)
 		requireText(t, s.kubectl(t, "-n", "shop", "get", "configmap", "kept", "-o", "yaml"), lastValue)
 		r.requireKeptOff(t)
+		requireText(t, recovered.Stdout, "restore prune ")
 		r.work.Shell(t, printedPrune.FindString(recovered.Stdout))
 	})
 }

@@ -65,8 +65,8 @@ type trouble struct {
 
 const (
 	tryByHand = "try it by hand: %s"
-	checkNode = "check that the node is up and can be reached, and try: %s"
-	checkSlow = "check that the node is up and can be reached; if this command is only slow, raise ConnectTimeout in the ssh configuration: %s"
+	checkNode = "find out whether the node is off or unreachable, and try: %s"
+	checkSlow = "find out whether the node is off or unreachable; if this command is only slow, raise ConnectTimeout in the ssh configuration: %s"
 )
 
 // prohibited is in the message of ssh if the configuration of sshd forbids a forwarding.

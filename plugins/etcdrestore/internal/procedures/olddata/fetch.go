@@ -192,7 +192,7 @@ func Choose(w fleet.Workstation, all []rules.OldData, ignore []string) (int, err
 		w.Say("warning: %v", err)
 	default:
 		return at, hint.New(fmt.Errorf("%w: %w", salvage.ErrNoMajority, err),
-			"bring the other members back, or accept that loss: --ignore-preflight-errors=%s", majorityCheck)
+			"include all nodes of that restore, but start none that it has left out; or accept that loss: --ignore-preflight-errors=%s", majorityCheck)
 	}
 	return at, nil
 }

@@ -143,7 +143,7 @@ func notReached(nodes *fleet.Nodes, facts []proof.Facts, name string) error {
 		err = fmt.Errorf("%w; %w", err, fleet.OnNode(f.Name, f.Err))
 	}
 	return hint.New(reason.Default(err, reason.NoConnection),
-		"the node and its kubelet must be running: add it with --ssh")
+		"if the node and its kubelet are running, add it with --ssh; if it is off, see whether it may start: %s", hint.Plugin("status"))
 }
 
 // findUnfinished sets Unfinished. It returns an error if the unfinished run of the node is not a rejoin.
