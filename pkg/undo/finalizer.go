@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/kubernetes/scheme"
@@ -118,6 +119,7 @@ func (s *finalizerSearch) check(ctx context.Context, i *Item, grants []grant) ([
 	}
 
 	account := i.account()
+	var hidden []string
 	for _, g := range grants {
 		if !g.enabledBy(i, account) {
 			continue
@@ -127,13 +129,28 @@ func (s *finalizerSearch) check(ctx context.Context, i *Item, grants []grant) ([
 			return nil, err
 		}
 		i.completes = append(i.completes, found...)
+		hidden = append(hidden, s.hiddenFrom(g)...)
 	}
 
 	if len(i.completes) > 0 && i.puts() {
 		i.fail(fmt.Sprintf("it is held back, because it may let a controller complete the deletion of %s, "+
 			"which is waiting for the finalizer %s", i.completes[0], i.completes[0].finalizers()))
 	}
+	if len(hidden) > 0 && i.puts() {
+		i.fail(fmt.Sprintf("it is held back, because it may let a controller complete the deletion of %s, which you may not list. "+
+			"Repeat this command as an administrator", slices.Min(hidden)))
+	}
 	return append(awaited, i.completes...), nil
+}
+
+// hiddenFrom returns the searched resources that a controller with a grant may change, and that the user may not list.
+func (s *finalizerSearch) hiddenFrom(g grant) (resources []string) {
+	for at, l := range s.found {
+		if at.namespace == g.binding.Namespace && g.allows(at.resource) && l.partial && apierrors.IsForbidden(l.refused) {
+			resources = append(resources, at.resource.String())
+		}
+	}
+	return resources
 }
 
 // completedWith returns the deletions that a controller with a grant may complete. Listing everything would take too

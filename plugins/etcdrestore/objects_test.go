@@ -132,7 +132,7 @@ func testLs(t *testing.T, file string) {
 		"po --sort-by age":   {"NAMESPACE NAME AGE NOTE", "kube-system web-1-a", "shop web-1-a", "shop broken ? the object is damaged: unexpected EOF", "shop foreign\\x1b[31m ? not a Kubernetes object"},
 	} {
 		got := run(t, append([]string{"ls", file}, strings.Fields(args)...)...)
-		if got.code != 0 {
+		if lacksLabels := strings.Contains(args, " -l "); (got.code != 0) != lacksLabels { // two pods cannot be decoded
 			t.Errorf("%s: %+v", args, got)
 			continue
 		}
@@ -147,7 +147,7 @@ func testLs(t *testing.T, file string) {
 			t.Errorf("%s: -want +got\n%s", args, diff)
 		}
 	}
-	if got := run(t, "ls", file, "po", "-l", "app=web"); !strings.Contains(got.err, "2 values left out") {
+	if got := run(t, "ls", file, "po", "-l", "app=web"); got.code != 1 || !strings.Contains(got.err, "2 values left out") {
 		t.Errorf("%+v", got)
 	}
 	var list struct {
@@ -359,7 +359,7 @@ func testObjectMistakes(t *testing.T, file string) {
 		{"ls FILE a b", 2, "got 3 arguments"},
 		{"ls FILE -n shop", 2, "-n, -A and -l need a RESOURCE"},
 		{"ls FILE po -n a -A", 2, "exclude each other"},
-		{"ls FILE po -l a==", 0, ""},
+		{"ls FILE deploy -l a==", 0, ""},
 		{"ls FILE po -l =a", 2, "--selector"},
 		{"ls FILE po -o fancy", 2, "--output must be one of"},
 		{"ls FILE po --sort-by count", 2, "--sort-by must be one of name, size, age here"},

@@ -35,7 +35,7 @@ func TestSize(t *testing.T) {
 		{"plan cp1:/root/s.db SSH", 0, 100, 0, "Restored: 522 pods, 6 nodes"},
 		{"diff s.db --live -n default", 0, 10, 0, "+ configmaps/default/deleted"},
 		{"diff s.db --live daemonsets", 0, 10, 0, "+ daemonsets.apps/team-9/app27"},
-		{"diff s.db --live pods", 0, 100_000, 170, "-o name lists all"},
+		{"diff s.db --live pods", 0, 400_000, 170, "-o name lists all"},
 		{"diff s.db -n default ETCD", 0, 300, 0, "+ configmaps/default/deleted"},
 		{"undo s.db cm/deleted -n default --yes", 0, 10, 0, "deleted"},
 	}

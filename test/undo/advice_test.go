@@ -15,16 +15,13 @@ import (
 var (
 	nextSteps    = regexp.MustCompile(`(?m)^(?:Run this now|To unblock the restore|Nothing was changed).*\n((?:.+\n)+)`)
 	lastSteps    = regexp.MustCompile(`(?m)^When undo has succeeded.*\n((?:.+\n)+)`)
-	savedHistory = regexp.MustCompile(` (/\S+/undo-etcd-)`)
 	helmRollback = regexp.MustCompile(`(?:HELM_DRIVER=\w+ )?helm rollback .*`)
 )
 
-// paste runs a printed command in a directory, which is also the root of the node that has printed it. A wait ends after a
-// minute instead of five.
+// paste runs a printed command in a directory. A wait ends after a minute instead of five.
 func (w *world) paste(t *testing.T, dir, command string) kubetest.Result {
 	t.Helper()
 	command = strings.NewReplacer("kubectl etcd-restore", w.plugin, "kubectl-etcd_restore", w.plugin, "--timeout=5m", "--timeout=1m").Replace(command)
-	command = savedHistory.ReplaceAllString(command, " .$1")
 	path := filepath.Dir(kubetest.Program(t, "kubectl")) + ":" + filepath.Dir(kubetest.Program(t, "helm"))
 	return w.Run(t, "", "/bin/sh", "-uc", `cd "$0" && PATH=$1:$PATH && `+command, dir, path)
 }

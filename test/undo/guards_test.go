@@ -20,7 +20,7 @@ func TestUndoGuards(t *testing.T) {
 	w := newWorld(t)
 	for name, test := range map[string]func(*scene){
 		"other-cluster": (*scene).otherCluster, "damaged": (*scene).damaged, "twice": (*scene).twice, "private-file": (*scene).privateFile,
-		"for-apply": (*scene).forApply, "same-revision": (*scene).sameRevision,
+		"for-apply": (*scene).forApply, "same-revision": (*scene).sameRevision, "hidden-deletion": (*scene).hiddenDeletion,
 	} {
 		t.Run(name, func(t *testing.T) { test(w.scene(t, name)) })
 	}
@@ -121,14 +121,14 @@ func (s *scene) privateFile() {
 	s.k("delete configmap/settings")
 	r := s.onNode(root, "undo live configmap/settings -n NS --local")
 	file := regexp.MustCompile(`/\S+/\.cache/etcd-restore/undo/undo-etcd-\S+\.db`).FindString(r.Stdout)
-	dir, err := os.Stat(filepath.Dir(root + file))
+	dir, err := os.Stat(filepath.Dir(file)) // the node shares the home directory with the test
 	kit.Must(s.t, err)
 	if file == "" || dir.Mode().Perm() != 0o700 {
 		s.t.Fatalf("the directory has the mode %v: %s", dir.Mode(), r)
 	}
 
 	s.check(s.OnNode(s.t, root, s.plugin, "cleanup", "--local"), done, "removed "+file)
-	if _, err := os.Stat(root + file); err == nil {
+	if _, err := os.Stat(file); err == nil {
 		s.t.Error("the file is still there")
 	}
 }
@@ -167,4 +167,21 @@ func (s *scene) sameRevision() {
 		s.check(diff(other, "-n", s.namespace), done, "~ configmaps/NS/web")
 	}
 	s.require(incomplete, "configmap/web --yes", "it exists and differs in data.image")
+}
+
+// The user may restore an operator, but cannot see that one of its objects waits for the finalizer.
+func (s *scene) hiddenDeletion() {
+	s.apply(crd("App", "served: true, "+anySchema), application,
+		`{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: operator}, rules: [{apiGroups: [NS.test], resources: ["*"], verbs: [patch]}]}`)
+	s.k("create rolebinding operator --role=operator --serviceaccount=NS:operator")
+	s.apply(`{apiVersion: apps/v1, kind: Deployment, metadata: {name: operator}, spec: {selector: {matchLabels: {a: b}},
+  template: {metadata: {labels: {a: b}}, spec: {serviceAccountName: operator, containers: [{name: a, image: a}]}}}}`)
+	s.k("create role deploy --verb=* --resource=deployments,replicasets")
+	s.k("create rolebinding deploy --role=deploy --user=developer")
+	s.await("auth can-i create deployments --as developer", "yes")
+	s.save()
+	s.k("delete deployment/operator --cascade=foreground")
+	s.k("delete apps.NS.test/shop --wait=false")
+	s.require(incomplete, "deployment/operator --yes --as developer", "apps.NS.test, which you may not list")
+	s.equal("get deployments -o name", "")
 }

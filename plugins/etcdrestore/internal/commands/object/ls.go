@@ -170,17 +170,18 @@ func (o *LsOptions) Run(ctx context.Context) error {
 		}
 		list.sort(o.SortBy)
 		o.printNotes(f, list)
-		return o.printAs(list, func() []string { return list.names(known.qualifier()) })
+		if err := o.printAs(list, func() []string { return list.names(known.qualifier()) }); err != nil || list.Unasked == 0 {
+			return err
+		}
+		return output.WithHint(fmt.Errorf("%s left out, because the labels cannot be read", page.Count(list.Unasked, "value")),
+			"to list them, omit -l; for encrypted objects, add --%s", cli.ProviderConfigFlag)
 	})
 }
 
-// printNotes prints notes to stderr about an empty list, and about omitted values.
+// printNotes prints a note to stderr about an empty list.
 func (o *LsOptions) printNotes(f *snapshot.File, l *objectList) {
-	if l.Unasked > 0 {
-		fmt.Fprintf(o.streams.ErrOut, "note: %s left out, because the labels cannot be read; to list them, omit -l\n", page.Count(l.Unasked, "value"))
-	}
 	switch {
-	case len(l.Items) > 0:
+	case len(l.Items)+l.Unasked > 0:
 	case isPlain(f):
 		fmt.Fprintln(o.streams.ErrOut, "nothing found: "+plainEtcd(o.Snapshot))
 	default:
