@@ -1,6 +1,7 @@
 package snapshotx_test
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -8,6 +9,8 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
+	"github.com/etcd-restore/etcd-restore/test/support/azuretest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // TestUncheckedUsers restores an archive whose segments do not record the users, as those of earlier versions.
@@ -43,4 +46,35 @@ func TestMisdatedTimeIsRefused(t *testing.T) {
 	}
 	words := strings.Fields(got.err)
 	requireRun(t, 0, "", "restore", words[len(words)-1], "--data-dir", dir)
+}
+
+// TestSoftDeletedEndIsRefused deletes the newest segment, so that the archive seems to end earlier.
+//
+// Not parallel: it changes the environment.
+func TestSoftDeletedEndIsRefused(t *testing.T) {
+	c := archivetest.New(t, archive.Key{}, time.Date(2026, 12, 20, 8, 0, 0, 0, time.UTC))
+	c.Base()
+	for range 2 {
+		c.Put("key", nil)
+		c.Cut()
+	}
+
+	store := azuretest.Start(t, azuretest.Settings{SoftDays: 30})
+	for _, name := range []string{"AZURE_STORAGE_ACCOUNT", "AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN", "AZURE_STORAGE_SERVICE_ENDPOINT", "AZURE_STORAGE_CONNECTION_STRING", "REQUESTS_CA_BUNDLE"} {
+		t.Setenv(name, store.Getenv(name))
+	}
+	files, err := filepath.Glob(filepath.Join(c.Dir, "*", "*", "*"))
+	kit.Must(t, err)
+	object := func(file string) string { return "prod" + strings.TrimPrefix(file, c.Dir) }
+	for _, file := range append(files, filepath.Join(c.Dir, "next")) {
+		content, err := os.ReadFile(file)
+		kit.Must(t, err)
+		store.Write(object(file), content)
+	}
+	store.Delete(object(files[1]))
+
+	const url = "azure://backups/prod"
+	out := filepath.Join(t.TempDir(), "new.db")
+	requireRun(t, 6, "archive repair "+url, "save", out, "--from", url)
+	requireRun(t, 0, "revision 2,", "save", out, "--from", url+"@now")
 }
