@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/archiver"
+	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -181,6 +182,12 @@ func (o *ArchiveOptions) Run(ctx context.Context) error {
 	}
 	if place.Key.Reads() {
 		fmt.Fprintln(o.streams.ErrOut, "warning: this key can also read the archive: use archive-write.key in the cluster")
+	}
+
+	if o.Unencrypted { // any other error is an outage, which the archiver waits out
+		if err := bucket.ProbeEncryption(ctx, place.Bucket); errors.Is(err, bucket.ErrSetting) {
+			return err
+		}
 	}
 
 	spool, err := o.spool()

@@ -60,10 +60,10 @@ With --dry-run, the exit code is 0 even if the output lists required flags.`,
   etcdctl-snapshot-x salvage /var/lib/etcd -o salvaged.db --tail=include \
     --base backup.db
 
-  # Then restore it; with Kubernetes data, use auto instead of short
+  # Then restore it
   etcdctl-snapshot-x restore salvaged.db --data-dir /var/lib/etcd-new \
     --name m1 --initial-cluster m1=https://10.0.0.1:2380 \
-    --bump-revision=short --seen-data-dir /var/lib/etcd`,
+    --seen-data-dir /var/lib/etcd`,
 		GroupID: groupBackup,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
