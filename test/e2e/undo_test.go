@@ -161,11 +161,12 @@ func (s *scene) colour(t *testing.T) string {
 	return s.kubectl(t, "get", "cm/settings", "-n", "market", "-o", "jsonpath={.data.colour}")
 }
 
-// undo returns the report of the command. It must only fail if it has left objects that differ.
+// undo returns the report of the command. It must only fail if it has restored nothing, and has left objects that differ.
 func (s *scene) undo(t *testing.T, args ...string) string {
 	t.Helper()
 	r := s.node.Run(t, append([]string{plugin, "undo", snapshot, kubeconfig, "-o", "json"}, args...)...)
-	if slices.Contains(args, "--yes") && strings.Contains(r.Stdout, `"replaceCommands"`) {
+	restored := strings.Contains(r.Stdout, `"done": true`)
+	if slices.Contains(args, "--yes") && !restored && strings.Contains(r.Stdout, `"replaceCommands"`) {
 		requireCode(t, needsPerson, r)
 	} else {
 		requireCode(t, done, r)

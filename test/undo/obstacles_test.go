@@ -213,7 +213,7 @@ func (s *scene) status() {
 		s.equal(owner, "db")
 	}
 	s.k(`patch topic/db --subresource=status --type=merge -p {"status":{"primary":"db-1"}}`)
-	s.require(done, "topic/db --restore-status --yes", "! topics.lab.test/NS/db", "status.primary")
+	s.require(incomplete, "topic/db --restore-status --yes", "! topics.lab.test/NS/db", "status.primary")
 	s.require(done, "topic/db --restore-status --force --yes")
 	s.equal(status, `{"observedGeneration":1,"primary":"db-2"}`)
 }

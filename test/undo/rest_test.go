@@ -29,7 +29,7 @@ func (s *scene) partly() {
 	s.k("delete configmap/settings")
 	s.apply(fmt.Sprintf(file, "wrong"))
 	s.require(done, "configmaps", "That is only a partial restore.", "data.conf: - host wrong + host right")
-	s.require(incomplete, "configmaps --yes", "The restore is incomplete.")
+	s.require(done, "configmaps --yes", "The restore is incomplete.")
 	s.require(done, "configmaps", "Nothing was changed. To replace")
 	r := s.require(incomplete, "configmaps --yes", "Objects from")
 	s.check(s.paste(s.t, ".", s.commandAfter(r, "Nothing was restored.")), done, "1 object restored")

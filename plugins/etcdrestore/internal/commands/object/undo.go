@@ -76,7 +76,7 @@ that unblock it, and their risks.
 Exit code 0 means that the selected objects are as they were, except for the
 differences shown. It is 4, even in a dry run, if an object cannot be restored
 or read, or if a PVC's old volume exists but is not bound to it. With --yes, it
-is also 4 if an existing object differs, and is not replaced.`,
+is also 4 if nothing was restored although existing objects differ.`,
 		Example: `  # A namespace was just deleted, and there is no backup
   kubectl etcd-restore undo live namespaces/shop
 

@@ -298,11 +298,13 @@ func (r *undoReport) failure(err error) error {
 		return output.WithHint(err, "run it again to continue: %s --yes", r.command)
 	}
 
+	// Conflicts next to restored objects are not a failure, because they may be temporary changes that undo has advised.
+	onlyConflicts := !r.DryRun && r.done() == 0 && len(r.ReplaceCommands) > 0
 	n := r.count(undo.Fail)
 	what := "failed"
 	next := "fix the problems marked with x above, then run undo again. It continues with the remaining objects"
 	switch {
-	case n == 0 && !r.DryRun && len(r.ReplaceCommands) > 0:
+	case n == 0 && onlyConflicts:
 		n = r.count(undo.Conflict)
 		what = "differed, and stayed unchanged"
 		next = "check the differences, and then run the commands with --force above"
