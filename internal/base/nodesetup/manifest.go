@@ -3,7 +3,6 @@ package nodesetup
 import (
 	"fmt"
 	"maps"
-	"net"
 	"net/netip"
 	"path"
 	"slices"
@@ -27,18 +26,20 @@ type Image struct {
 }
 
 // PeerURL returns the URL that kubeadm would give the member, or "" if kubeadm would refuse the address.
-func (m Manifest) PeerURL() string {
+func (m Manifest) PeerURL() string { return m.url(2380) }
+
+func (m Manifest) url(port uint16) string {
 	ip, _ := netip.ParseAddr(m.Address) // invalid for a name
 	if !ip.IsGlobalUnicast() {
 		return ""
 	}
-	return "https://" + netip.AddrPortFrom(ip, 2380).String()
+	return "https://" + netip.AddrPortFrom(ip, port).String()
 }
 
 // extraFlags returns the sorted names of the flags that kubeadm would not write by itself with the same value. It omits those
 // that only matter for one start, and the data directory, which is a path in the old container.
 func (s *Setup) extraFlags(m Manifest) []string {
-	client := "https://" + net.JoinHostPort(m.Address, "2379")
+	client := m.url(2379)
 	byKubeadm := map[string]string{
 		"advertise-client-urls":       client,
 		"listen-client-urls":          "https://127.0.0.1:2379," + client,
