@@ -28,6 +28,7 @@ func localPaths() []string {
 		"plugins/etcdrestore/internal/commands/cluster.HostsOptions.Run",
 		"plugins/etcdrestore/internal/commands/cluster.recovering.withPlan", procedures + "remedy.Remember", procedures + "remedy.recordOf",
 		procedures + "fleet.SendSecret", procedures + "fleet.Loan.fetch", procedures + "fleet.Loan.takeOver",
+		procedures + "fleet.Loan.Save", procedures + "fleet.hasDownload", procedures + "undofiles",
 		"internal/base/partfile", "pkg/internal/db/wrapping", "plugins/etcdrestore/internal/commands/object.mayBeSnapshot",
 		"plugins/etcdrestore/internal/commands/archive.ArchiveInstallOptions.readKeyFile",
 	}
