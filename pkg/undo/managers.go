@@ -23,13 +23,27 @@ func (i *Item) creator() string {
 	return manager
 }
 
+// sign adds this program to the managers of an object that it replaces, so that the history shows who has written it. The API
+// server would not record a write that only removes fields. restoreManagers removes the entry.
+func (i *Item) sign(o *unstructured.Unstructured) {
+	managed := o.GetManagedFields()
+	if len(i.managed) == 0 || slices.ContainsFunc(managed, isOwn) {
+		return
+	}
+	o.SetManagedFields(append(managed, metav1.ManagedFieldsEntry{
+		Manager: manager, Operation: metav1.ManagedFieldsOperationUpdate, APIVersion: o.GetAPIVersion(),
+		FieldsType: "FieldsV1", FieldsV1: metav1.NewFieldsV1(`{"f:metadata":{"f:annotations":{"f:` + manager + `":{}}}}`), // an entry needs a field
+	}))
+}
+
+func isOwn(m metav1.ManagedFieldsEntry) bool { return m.Manager == manager }
+
 // lacksManagers reports whether an earlier undo was interrupted after it had written the live object, and before
 // restoreManagers.
 func (i *Item) lacksManagers() bool {
-	own := func(m metav1.ManagedFieldsEntry) bool { return m.Manager == manager }
 	reserved := i.isA(volumeResource) && !i.deleted() // undo has only written its claimRef
-	hadOthers := len(i.managed) > 0 && !slices.ContainsFunc(i.managed, own)
-	return i.change == nil && !reserved && hadOthers && slices.ContainsFunc(i.live.GetManagedFields(), own)
+	hadOthers := len(i.managed) > 0 && !slices.ContainsFunc(i.managed, isOwn)
+	return i.change == nil && !reserved && hadOthers && slices.ContainsFunc(i.live.GetManagedFields(), isOwn)
 }
 
 // managers returns the managed fields from the snapshot, in which it replaces the UIDs of owners by the

@@ -165,7 +165,7 @@ func isByUndo(was, is *unstructured.Unstructured) bool {
 		known = was.GetManagedFields()
 	}
 	return slices.ContainsFunc(is.GetManagedFields(), func(now metav1.ManagedFieldsEntry) bool {
-		return now.Manager == manager && !slices.ContainsFunc(known, func(old metav1.ManagedFieldsEntry) bool {
+		return isOwn(now) && !slices.ContainsFunc(known, func(old metav1.ManagedFieldsEntry) bool {
 			return sameManager(old, now) && old.Time.Equal(now.Time)
 		})
 	})

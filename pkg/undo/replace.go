@@ -77,6 +77,7 @@ func (i *Item) replace(ctx context.Context, client dynamic.ResourceInterface, dr
 			for _, refused := range refusals {
 				dropAddress(o, refused)
 			}
+			i.sign(o)
 			will = o
 			return err
 		})

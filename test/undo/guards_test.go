@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/kubetest"
 )
@@ -19,8 +21,9 @@ import (
 func TestUndoGuards(t *testing.T) {
 	w := newWorld(t)
 	for name, test := range map[string]func(*scene){
-		"other-cluster": (*scene).otherCluster, "damaged": (*scene).damaged, "twice": (*scene).twice, "private-file": (*scene).privateFile,
-		"for-apply": (*scene).forApply, "same-revision": (*scene).sameRevision, "hidden-deletion": (*scene).hiddenDeletion,
+		"other-cluster": (*scene).otherCluster, "damaged": (*scene).damaged, "twice": (*scene).twice, "compacted": (*scene).compacted,
+		"private-file": (*scene).privateFile,
+		"for-apply":    (*scene).forApply, "same-revision": (*scene).sameRevision, "hidden-deletion": (*scene).hiddenDeletion,
 	} {
 		t.Run(name, func(t *testing.T) { test(w.scene(t, name)) })
 	}
@@ -112,6 +115,20 @@ func (s *scene) twice() {
 	r := s.live(root, "configmap/settings -n NS")
 	s.check(s.onNode(root, s.commandAfter(r, "If it was the mistake:")+" --yes"), done)
 	s.equal("get configmap/settings -o jsonpath={.metadata.labels.wanted}", "too")
+}
+
+// undo has only removed a label, and etcd has compacted the state before the mistake.
+func (s *scene) compacted() {
+	root := s.t.TempDir()
+	s.apply(settings)
+	s.k("label configmap/settings wrong=yes")
+	mistake := s.Etcd.Members[0].Revision(s.t)
+	s.check(s.live(root, "configmap/settings -n NS"), done)
+	_, err := s.Etcd.Client(s.t).Compact(s.t.Context(), mistake, clientv3.WithCompactPhysical())
+	kit.Must(s.t, err)
+
+	s.check(s.live(root, "configmap/settings -n NS"), 1, "no deletion or change was found")
+	s.equal("get configmap/settings --show-managed-fields -o jsonpath={.metadata.labels}{.metadata.managedFields[*].manager}", "kubectl")
 }
 
 // The snapshot of a preview is not in the current directory, and cleanup removes it.
