@@ -29,9 +29,6 @@ type Found struct {
 	OldClusters []split.Cluster
 }
 
-// ErrWhich is returned if it is not clear which run to continue.
-var ErrWhich = errors.New("cannot determine which operation to continue")
-
 // Find finds a run on the nodes by its ID; "" is the unfinished run. If there is none, Find returns
 // journal.ErrNoRun, and the last run that is complete. It returns an error if a node does not answer,
 // because that node may have an unfinished run.
@@ -52,7 +49,7 @@ func Find(ctx context.Context, nodes []transport.Node, run string) (*Found, Node
 			case r.State == "damaged": // the node could not read the journal
 				return nil, nil, fmt.Errorf("%s: run %s: %s", nodes[i].Name(), r.Name, r.Error)
 			case r.Plan == nil && !r.Finished() && selected:
-				return nil, nil, hint.New(fmt.Errorf("%w: %s has the unfinished run %s, of another version of this program", ErrWhich, nodes[i].Name(), r.Name), "use that version")
+				return nil, nil, hint.New(fmt.Errorf("%w: %s has the unfinished run %s, of another version of this program", runstate.ErrWhich, nodes[i].Name(), r.Name), "use that version")
 			case r.Plan == nil, r.OfOneNode(), runstate.Find(list.Items, cmp.Or(run, r.DecisionID)) != &list.Items[j]: // a rejoin or a rebuild is not a restore
 				continue
 			}
@@ -96,7 +93,7 @@ func which(all map[string]*Found, run string) (string, error) {
 	case len(open) == 0:
 		return "", fmt.Errorf("%w: all are finished on all nodes", journal.ErrNoRun)
 	}
-	return "", hint.New(fmt.Errorf("%w: %s are not finished", ErrWhich, strings.Join(open, " and ")), "name one of them")
+	return "", hint.New(fmt.Errorf("%w: %s are not finished", runstate.ErrWhich, strings.Join(open, " and ")), "name one of them")
 }
 
 // last returns the last run that every node has completed, or nil. IDs begin with the time.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/internal/host/podmember"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/drill"
 	"github.com/etcd-restore/etcd-restore/pkg/encryption"
 	"github.com/etcd-restore/etcd-restore/pkg/encryptioncheck"
@@ -72,7 +73,7 @@ func exitTable() exitcode.Table {
 		{Is: noderestore.ErrPlan, Code: exitcode.BadUsage},
 		{Is: noderestore.ErrFinished, Code: exitcode.BadUsage},
 		{Is: recovery.ErrPlan, Code: exitcode.BadUsage},
-		{Is: recovery.ErrWhich, Code: exitcode.BadUsage},
+		{Is: runstate.ErrWhich, Code: exitcode.BadUsage},
 		{Is: noderejoin.ErrPlan, Code: exitcode.BadUsage},
 		{Is: noderebuild.ErrPlan, Code: exitcode.BadUsage},
 		{Is: noderejoin.ErrFinished, Code: exitcode.BadUsage},

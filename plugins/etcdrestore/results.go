@@ -3,7 +3,7 @@ package etcdrestore
 import (
 	"maps"
 
-	archivecmd "github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/archive"
+	archivecommands "github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/archive"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cluster"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/node"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/object"
@@ -14,7 +14,7 @@ import (
 // that get prints.
 func Results() map[string]any {
 	all := map[string]any{"Place": place{}, "Version": versionReport{}}
-	for _, some := range []map[string]any{archivecmd.Results(), cluster.Results(), node.Results(), object.Results()} {
+	for _, some := range []map[string]any{archivecommands.Results(), cluster.Results(), node.Results(), object.Results()} {
 		maps.Copy(all, some)
 	}
 	return all

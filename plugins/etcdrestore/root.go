@@ -24,7 +24,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
-	archivecmd "github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/archive"
+	archivecommands "github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/archive"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cluster"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/object"
@@ -186,7 +186,7 @@ the program shows which cluster or node it finds, and what to run next.`,
 	command.Must(opts.RegisterCompletion(root))
 	cli.ShowConnectionFlagsOnlyWhereUsed(root)
 
-	command.AddGroup(root, "Backup and restore:", cluster.NewCmdSave(streams, opts), cluster.NewCmdRun(streams, opts), archivecmd.NewCmdArchive(streams, opts))
+	command.AddGroup(root, "Backup and restore:", cluster.NewCmdSave(streams, opts), cluster.NewCmdRun(streams, opts), archivecommands.NewCmdArchive(streams, opts))
 	command.AddGroup(root, "In an outage:", cluster.NewCmdRecover(streams, opts), NewCmdUndo(streams, opts), cluster.NewCmdStatus(streams, opts))
 	command.AddGroup(root, "Step by step:",
 		cluster.NewCmdPlan(streams, opts), cluster.NewCmdResume(streams, opts), cluster.NewCmdRollback(streams, opts),

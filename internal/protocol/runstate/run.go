@@ -3,6 +3,7 @@
 package runstate
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -146,6 +147,9 @@ func New(s journal.Summary, busy bool) Run {
 	}
 	return r
 }
+
+// ErrWhich is returned if it is not clear which run to continue.
+var ErrWhich = errors.New("cannot determine which operation to continue")
 
 // Find returns the run with a name or decision ID, or nil. Without a name, or if several runs carry out the decision, it
 // returns the unfinished run, or else the newest one. runs are sorted by time, the newest first. noderestore.Find does

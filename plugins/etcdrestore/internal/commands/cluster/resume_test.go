@@ -12,7 +12,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
-	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
@@ -109,7 +108,7 @@ func TestUnfinishedRejoinAndRestore(t *testing.T) {
 	const restore, rejoin = "20261126T120000Z-4f2a", "20261127T120000Z-aaaa"
 	nodes := &fleet.Nodes{All: []transport.Node{node("NodePlan", restore), node(noderejoin.Kind, rejoin)}}
 	o := &ResumeOptions{ClusterOptions: cli.ClusterOptions{Options: cli.NewOptions(), Streams: cli.Streams{Out: io.Discard, ErrOut: io.Discard}}}
-	if err := o.workOn(t.Context(), cli.Fleet(&o.ClusterOptions, nodes), "", resuming()); !errors.Is(err, recovery.ErrWhich) || !strings.Contains(err.Error(), restore) || !strings.Contains(err.Error(), rejoin) {
+	if err := o.workOn(t.Context(), cli.Fleet(&o.ClusterOptions, nodes), "", resuming()); !errors.Is(err, runstate.ErrWhich) || !strings.Contains(err.Error(), restore) || !strings.Contains(err.Error(), rejoin) {
 		t.Errorf("got %v", err)
 	}
 }

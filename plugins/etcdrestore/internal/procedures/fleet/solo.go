@@ -16,7 +16,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
-	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/pkg/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/workflow"
 )
@@ -157,7 +156,7 @@ func (n *Nodes) FindSolo(ctx context.Context, run string) (at transport.Node, fo
 
 	slices.Sort(all)
 	if all = slices.Compact(all); len(all) > 1 && found.IsA(noderejoin.Kind) {
-		return nil, nil, hint.New(fmt.Errorf("%w: %s are not finished", recovery.ErrWhich, english.List(all)), "name one of them")
+		return nil, nil, hint.New(fmt.Errorf("%w: %s are not finished", runstate.ErrWhich, english.List(all)), "name one of them")
 	}
 	return at, found, nil
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
 	"github.com/etcd-restore/etcd-restore/pkg/journal"
-	"github.com/etcd-restore/etcd-restore/pkg/recovery"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
 )
 
@@ -37,7 +36,7 @@ func Newest(ctx context.Context, f *fleet.Fleet, history runstate.History, flags
 	}
 
 	if why != nil {
-		return "", hint.New(fmt.Errorf("%.0wnothing was changed: no run ID is given, and %w", recovery.ErrWhich, why), "%s", choices(f, history, flags))
+		return "", hint.New(fmt.Errorf("%.0wnothing was changed: no run ID is given, and %w", runstate.ErrWhich, why), "%s", choices(f, history, flags))
 	}
 	return r.ID, nil
 }
