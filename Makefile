@@ -60,36 +60,36 @@ image: notices ## Write IMAGE for nodes with ARCH into bin/image.tar, without Do
 
 .PHONY: demo
 demo: build ## Lose a real three-member etcd cluster and restore it, in under a minute
-	@go run ./test/cmd/demo
+	@go run ./test/tools/demo
 
 .PHONY: demo-cluster
 demo-cluster: needs-root build ## Back up, restore and recover a real kubeadm cluster, as root (SVG=FILE writes a picture)
 	test/lab/lab build
-	@go run ./test/cmd/democluster -svg '$(SVG)'
+	@go run ./test/tools/democluster -svg '$(SVG)'
 
 .PHONY: servers
 servers: ## Build the real etcd 3.5, 3.6 and 3.7, and the object stores that the tests run
-	go run ./test/servers
+	go run ./test/support/servers
 
 # Twice as many packages at once as there are cores: tests wait for their servers more than
 # they compute.
 ATONCE := $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 
 # go test, followed by the reasons for skipped tests, and the number of tests with each result.
-GOTEST = go run ./test/cmd/tally $(TALLYFLAGS) go test
+GOTEST = go run ./test/tools/tally $(TALLYFLAGS) go test
 
 PACKAGES = ./...
 
 .PHONY: test
 test compile-tests: PACKAGES = $$(go list -find ./... | grep -vE $(call listed,long-packages))
 test: ## Run the short tests, some with a real etcd, in a few minutes
-	go run ./test/servers 3.7
+	go run ./test/support/servers 3.7
 	@echo 'make test-long also runs the packages in test/long-packages.txt.'
 	$(GOTEST) -p $(ATONCE) -vet=off -short -timeout 1h $(TESTFLAGS) $(PACKAGES)
 
 .PHONY: compile-tests
 compile-tests: # for .ci/run, whose ordinary user cannot keep what it compiles
-	go list -export -test ./test/cmd/tally $(PACKAGES) >/dev/null
+	go list -export -test ./test/tools/tally $(PACKAGES) >/dev/null
 
 .PHONY: quick
 quick: test ## The same as make test
@@ -100,9 +100,8 @@ test-long: servers ## Also run the long tests, with all versions of etcd, S3 and
 
 # Packages in which goroutines share memory, but for those that would have client-go or
 # etcd's server compiled once more: RACE=./... takes them, too. It needs a C compiler.
-RACE ?= $(addprefix ./internal/base/,durable hint lowpriority mounts mounttable parallel) \
-	./pkg/controlplane ./pkg/cri ./pkg/etcdclient ./pkg/internal/... ./pkg/rendezvous \
-	./pkg/transport ./pkg/transport/detached ./pkg/transport/ssh ./pkg/transport/store ./plugins/internal/...
+RACE ?= ./pkg/base/... ./pkg/storage/... ./pkg/etcdclient ./pkg/salvage/repair ./pkg/host/controlplane ./pkg/host/cri ./pkg/host/service \
+	./pkg/run/noderun ./pkg/run/rendezvous ./pkg/link/agent ./pkg/link/ssh ./pkg/link/transport ./plugins/internal/...
 
 .PHONY: race
 race: export CGO_ENABLED = 1
@@ -110,12 +109,12 @@ race: servers ## Run the tests of RACE with the race detector
 	go test -race -timeout 20m $(TESTFLAGS) $(RACE)
 
 .PHONY: race-packages
-race-packages: # for test/cmd/all
+race-packages: # for test/tools/all
 	@echo $(RACE)
 
 .PHONY: test-all
 test-all: ## Run all tests with a new seed, as root, in parts that are remembered (ARGS=-table, ARGS=PART)
-	@go build -o bin/tools/test-all ./test/cmd/all
+	@go build -o bin/tools/test-all ./test/tools/all
 	@set -f; exec bin/tools/test-all $(ARGS)
 
 NODES ?= 1
@@ -130,7 +129,7 @@ E2E_PARALLEL ?= 3
 # The lines of a list below test/, as one regular expression.
 listed = "$$(grep '^[^\#]' test/$(1).txt | paste -sd '|')"
 E2E = -skip $(call listed,e2e/full)
-E2E_PACKAGES = ./test/e2e ./test/undo ./test/link ./test/outage
+E2E_PACKAGES = ./test/e2e ./test/e2e/undo ./test/e2e/link ./test/e2e/outage
 
 .PHONY: e2e
 e2e: needs-lab ## Restore real kubeadm clusters, as root (LAB_NUMBER, KUBERNETES, ETCD as for the lab)
@@ -140,7 +139,7 @@ e2e: needs-lab ## Restore real kubeadm clusters, as root (LAB_NUMBER, KUBERNETES
 e2e-quick: LABFLAGS =
 e2e-quick: TALLYFLAGS = -strict -expect test/e2e/quick.txt
 e2e-quick: E2E = -run $(call listed,e2e/quick)
-e2e-quick: E2E_PACKAGES = ./test/e2e ./test/outage
+e2e-quick: E2E_PACKAGES = ./test/e2e ./test/e2e/outage
 e2e-quick: e2e ## restore and recover on one small cluster, in a few minutes
 
 .PHONY: e2e-ci
@@ -172,17 +171,17 @@ SALVAGE_ROUNDS ?= 20
 
 .PHONY: test-salvage
 test-salvage: servers ## Kill a cluster of each version SALVAGE_ROUNDS times (default 20) and salvage it
-	TEST_FULL=1 SALVAGE_ROUNDS=$(SALVAGE_ROUNDS) go test -count=1 -timeout 90m $(TESTFLAGS) ./test/salvage
+	TEST_FULL=1 SALVAGE_ROUNDS=$(SALVAGE_ROUNDS) go test -count=1 -timeout 90m $(TESTFLAGS) ./test/integration/salvage
 
 .PHONY: test-archive
 test-archive: servers ## Lose an archived cluster twenty times, its store for ten minutes, and simulate a million steps
-	TEST_FULL=1 go test -count=1 -timeout 45m -v $(TESTFLAGS) -run '^(TestAllIsLost|TestLongOutage|TestSimulation)$$' ./pkg/archiver
+	TEST_FULL=1 go test -count=1 -timeout 45m -v $(TESTFLAGS) -run '^(TestAllIsLost|TestLongOutage|TestSimulation)$$' ./pkg/backup/archiver
 
 ROUNDS ?= 20
 
 .PHONY: test-busy
 test-busy: servers ## Run tests with time limits ROUNDS times (default 20) beside 18 busy loops
-	go run ./test/cmd/busy -rounds $(ROUNDS) $$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}}{{end}}' ./pkg/... ./plugins/... ./test/support/etcdtest)
+	go run ./test/tools/busy -rounds $(ROUNDS) $$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}}{{end}}' ./pkg/... ./plugins/... ./test/support/etcdtest)
 
 .PHONY: fuzz
 fuzz: ## Fuzz every parser, FUZZTIME each (default 1m)
@@ -198,29 +197,29 @@ fuzz: ## Fuzz every parser, FUZZTIME each (default 1m)
 bench: build servers ## Compare with etcdutl, etcdctl and cp on a 2 GiB database (20 GB of disk)
 	go run ./test/bench
 
-LINT := go tool -modfile test/tools/go.mod
+LINT := go tool -modfile test/tools/lint/go.mod
 ALLTAGS := -tags e2e,release,stores,grpcnotrace
 LINTERS := vet gofumpt revive ineffassign staticcheck errcheck unparam deadcode windows darwin
 
 .PHONY: lint $(LINTERS)
-lint: $(LINTERS) ## Run go vet and the linters of test/tools; "make -j2 lint" two at a time
+lint: $(LINTERS) ## Run go vet and the linters of test/tools/lint; "make -j2 lint" two at a time
 revive ineffassign staticcheck errcheck unparam deadcode: vet # which compiles what they read
 vet:
 	go vet $(ALLTAGS) ./...
 windows:
-	go run -exec 'env GOOS=windows GOARCH=amd64' ./test/cmd/typecheck ./cmd/...
+	go run -exec 'env GOOS=windows GOARCH=amd64' ./test/tools/typecheck ./cmd/...
 darwin:
-	go run -exec 'env GOOS=darwin GOARCH=arm64' ./test/cmd/typecheck -test $(ALLTAGS) ./...
+	go run -exec 'env GOOS=darwin GOARCH=arm64' ./test/tools/typecheck -test $(ALLTAGS) ./...
 gofumpt:
 	@unformatted=$$($(LINT) gofumpt -l .) && { test -z "$$unformatted" || { echo "run gofumpt -w on:"; echo "$$unformatted"; exit 1; }; }
 revive:
-	$(LINT) revive -config test/tools/revive.toml -set_exit_status ./...
+	$(LINT) revive -config test/tools/lint/revive.toml -set_exit_status ./...
 ineffassign:
 	$(LINT) ineffassign ./...
 staticcheck:
 	$(LINT) staticcheck $(ALLTAGS) ./...
 errcheck:
-	$(LINT) errcheck $(ALLTAGS) -exclude test/tools/errcheck.txt ./...
+	$(LINT) errcheck $(ALLTAGS) -exclude test/tools/lint/errcheck.txt ./...
 unparam:
 	$(LINT) unparam -tests ./...
 deadcode: # the program exits with 0 if it finds something
@@ -229,17 +228,17 @@ deadcode: # the program exits with 0 if it finds something
 .PHONY: compiled
 compiled: ## Name the libraries of the product that a module below test/ has in another version, so that Go compiles them twice
 	@awk '$$2 !~ /^v[0-9]/ { next } FILENAME == "go.mod" { ours[$$1] = $$2; next } $$1 in ours && ours[$$1] != $$2 { print FILENAME ": " $$1, $$2 ", not " ours[$$1] }' \
-		go.mod test/tools/go.mod test/servers/v3.?/go.mod test/servers/s3/go.mod test/lab/*/go.mod test/lab/kubernetes/v1.37/go.mod
+		go.mod test/tools/lint/go.mod test/support/servers/v3.?/go.mod test/support/servers/s3/go.mod test/lab/*/go.mod test/lab/kubernetes/v1.37/go.mod
 
 .PHONY: docs
 docs: ## Write docs/cli, what --help says, and docs/schemas, what JSON looks like
 	rm -f docs/cli/*.md
-	go run ./test/cmd/manual
-	go run ./test/cmd/schemas
+	go run ./test/tools/manual
+	go run ./test/tools/schemas
 
 .PHONY: goldens
-goldens: ## Write test/cmd/kubeadm/testdata: what a real kubeadm makes of its configuration
-	go run ./test/cmd/kubeadm
+goldens: ## Write test/tools/kubeadm/testdata: what a real kubeadm makes of its configuration
+	go run ./test/tools/kubeadm
 
 PROGRAMS := kubectl-etcd_restore etcdctl-snapshot-x
 SHELLS := bash fish zsh
@@ -248,7 +247,7 @@ VERSION ?= 0.0.0
 .PHONY: share
 share: build notices ## Write what packages hold beside the programs, man pages and completions, into bin/share
 	rm -rf bin/share && mkdir -p bin/share/man bin/share/completions
-	go run ./test/cmd/manual -man bin/share/man
+	go run ./test/tools/manual -man bin/share/man
 	gzip -9 -n bin/share/man/*.1
 	for program in $(PROGRAMS); do for shell in $(SHELLS); do \
 		bin/$$program completion $$shell > bin/share/completions/$$program.$$shell || exit 1; \

@@ -4,11 +4,11 @@ package main
 import (
 	"os"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/signals"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
 )
 
 func main() {
-	ctx := signals.Context()
+	ctx := task.SignalContext()
 	os.Exit(snapshotx.Run(ctx, snapshotx.Streams{In: os.Stdin, Out: os.Stdout, ErrOut: os.Stderr}, os.Args[1:]))
 }

@@ -7,7 +7,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 )
 

@@ -8,8 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/internal/base/partfile"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 )
 
 // Archive.Cache has objects exactly as the store has sent them. Lists and the descriptions of bases always come from the
@@ -54,7 +53,7 @@ func (a *Archive) download(ctx context.Context, f *Folder, name string, size int
 	if path == "" || os.MkdirAll(a.Cache, 0o700) != nil || durable.Spare(a.Cache)/roomFactor < size {
 		return check(object)
 	}
-	part, err := partfile.Create(durable.FS{}, path)
+	part, err := durable.CreatePart(durable.FS{}, path)
 	if err != nil {
 		return check(object)
 	}

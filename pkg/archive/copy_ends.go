@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 )
 
 // A restore from a copy must not get an older state than the source had when the copy began. The functions here

@@ -15,12 +15,11 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/ioerr"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
 // batchBytes is how many bytes one transaction writes. It limits the memory that the transaction needs.
@@ -328,7 +327,7 @@ func newSpool(history bool) (*spool, error) {
 		return nil, err
 	}
 	return &spool{
-		history: history, file: f, out: bufio.NewWriterSize(ioerr.Temporary(f), spoolBuffer), last: map[[2]uint64]lastChange{},
+		history: history, file: f, out: bufio.NewWriterSize(durable.TemporaryWriter(f), spoolBuffer), last: map[[2]uint64]lastChange{},
 		seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
 	}, nil
 }

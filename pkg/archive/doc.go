@@ -18,4 +18,13 @@
 //   - A planner applies a policy (prune_plan.go). [Archive.Prune] carries out its plan, and stores records (pruned.go).
 //   - A copyPlan says what to compare (copy_plan.go). A copier carries it out (copy.go, copy_folder.go).
 //   - survey.go, verify.go and holes.go find damage. versions.go and repair.go undo it.
+//
+// frames.go compresses with zstd in independent frames, which several processors can decompress in
+// parallel.
+//
+// job.go identifies the installation of a job that prunes or copies an archive. The archive records the ID with
+// the policy, and so distinguishes a job that a restore has brought back from a new one with the same policy.
+//
+// statefile.go names the temporary snapshot of an archived state. The name has the time of that state, because the
+// content of an etcd without Kubernetes has none, and the file itself is always new.
 package archive

@@ -8,9 +8,8 @@ import (
 	"os"
 	"slices"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/ioerr"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 )
 
 // objectError is the error of reading a snapshot or a segment.
@@ -112,7 +111,7 @@ func (p *Past) checkSnapshot(ctx context.Context) error {
 		return err
 	}
 	p.packed = file
-	return check(io.MultiWriter(ioerr.Temporary(file), progressWriter{p.progress}))
+	return check(io.MultiWriter(durable.TemporaryWriter(file), progressWriter{p.progress}))
 }
 
 // progressWriter reports the number of bytes that are written to it.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/bounded"
+	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
 )
 
 // TestLimitsOfInput accepts headers, keys and prefixes up to their limits, and refuses longer ones.

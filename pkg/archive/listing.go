@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 )
 
 // An archive of a year has three million segments, and a task needs those of a day or two. The functions here choose
@@ -29,7 +29,7 @@ func (a *Archive) ListPeriod(ctx context.Context, lines []*Line, from, to time.T
 			continue
 		}
 		inside := where(l.Bases, func(f *Folder) bool { return !f.Taken.Before(from) && f.precedes(Moment{Time: to}) })
-		if err := parallel.UntilError(ctx, daysAtOnce, inside, a.listWhole); err != nil {
+		if err := task.UntilError(ctx, daysAtOnce, inside, a.listWhole); err != nil {
 			return err
 		}
 		if err := a.listerAt(Moment{Time: from}).at(ctx, l); err != nil {
@@ -126,7 +126,7 @@ func (s lister) at(ctx context.Context, l *Line) error {
 	if s.moment.Time.IsZero() {
 		return s.back(ctx, l, s.moment, s.listWhole)
 	}
-	return parallel.UntilError(ctx, 1, l.clocks(), func(ctx context.Context, part *Line) error {
+	return task.UntilError(ctx, 1, l.clocks(), func(ctx context.Context, part *Line) error {
 		return s.back(ctx, part, s.moment, s.listWhole)
 	})
 }

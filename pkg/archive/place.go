@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 )
 

@@ -9,9 +9,9 @@ import (
 	"hash/maphash"
 	"slices"
 
-	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
 // Remains identifies the records that a compaction keeps of those after a revision: the latest record of

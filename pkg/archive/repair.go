@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 )
 
@@ -149,7 +149,7 @@ func (r *repair) look(ctx context.Context, folder string, count func(bytes int64
 func (r *repair) find(ctx context.Context, folders []string, undelete bool) error {
 	r.progress.Start("looking for lost objects", 0)
 	defer r.progress.Finish()
-	return parallel.UntilError(ctx, daysAtOnce, folders, func(ctx context.Context, folder string) error {
+	return task.UntilError(ctx, daysAtOnce, folders, func(ctx context.Context, folder string) error {
 		lost, soft, err := r.look(ctx, folder, r.progress.Add)
 		if err != nil {
 			return err

@@ -19,7 +19,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
 // server is the part of etcd that stores keys and leases, from etcd's own packages. It can restart a

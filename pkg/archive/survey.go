@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 )
 
 // Survey reads all objects of an archive that has at most this many segments and bytes.
@@ -108,7 +108,7 @@ func (a *Archive) examineListed(ctx context.Context, lines []*Line) ([]error, er
 		hasDamage := !f.complete() || len(f.lost) > 0
 		return hasDamage && f.Partial()
 	})
-	if err := parallel.UntilError(ctx, daysAtOnce, broken, a.listWhole); err != nil {
+	if err := task.UntilError(ctx, daysAtOnce, broken, a.listWhole); err != nil {
 		return damaged, err
 	}
 	if len(broken) == 0 {

@@ -13,11 +13,11 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/ioerr"
-	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
 // Verdict is the result of Verify for a base and the changes after it. Err is ErrForged or ErrGap if data is
@@ -319,5 +319,5 @@ func withTempFile(name string, use func(*os.File) error) error {
 	}
 	defer os.Remove(tmp.Name()) // also works if no directory can be opened any more
 	defer tmp.Close()
-	return ioerr.NoRoom(use(tmp))
+	return durable.NoRoom(use(tmp))
 }

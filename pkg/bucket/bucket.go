@@ -14,10 +14,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/azure"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/directory"
-	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/httplimit"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/s3"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
 )
@@ -164,7 +163,7 @@ func Examine(ctx context.Context, b Bucket, names []string, credentials bool) []
 }
 
 // Unhurried marks uploads with this context as low-priority. Only these are slowed down by an upload limit.
-func Unhurried(ctx context.Context) context.Context { return httplimit.Unhurried(ctx) }
+func Unhurried(ctx context.Context) context.Context { return store.Unhurried(ctx) }
 
 // SettingsFor returns the environment variables with which another machine finds the store at url as with getenv.
 // They contain no secrets.

@@ -18,10 +18,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/bounded"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
-	"github.com/etcd-restore/etcd-restore/internal/base/textencoding"
+	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 )
 
 // Flow control of one connection. gRPC starts with windows of 64 KiB, and increases them after
@@ -62,7 +61,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	members := parallel.Map(cfg.Endpoints, func(endpoint string) *member { return dial(ctx, cfg, endpoint, tlsConfig) })
+	members := task.Map(cfg.Endpoints, func(endpoint string) *member { return dial(ctx, cfg, endpoint, tlsConfig) })
 	return &Client{cfg: cfg, members: members}, nil
 }
 
@@ -378,7 +377,7 @@ func readPEM(file string) ([]byte, error) {
 		return []byte(strings.ReplaceAll(file, `\n`, "\n")), nil
 	}
 	text, err := bounded.ReadFile(file, bounded.File)
-	return textencoding.Decode(text), err
+	return bounded.DecodeText(text), err
 }
 
 // unreadable adds the next step to the error for a file that cannot be read.

@@ -20,9 +20,9 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/reason"
-	"github.com/etcd-restore/etcd-restore/pkg/shellword"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 )
 
 // alertWait is how long diagnose waits for a member to refuse a client certificate. In TLS 1.3 the server
@@ -167,7 +167,7 @@ func (m *member) servesPeers(ctx context.Context, way route, address string, wit
 		urls = append(urls, other.ClientURLs...)
 	}
 	return m.cfg.advise(fmt.Errorf("%w: members of the cluster use this URL, which serves no clients", ErrUnreachable),
-		"use the URLs for clients", "--endpoints "+shellword.Quote(strings.Join(urls, ",")))
+		"use the URLs for clients", "--endpoints "+notation.ShellWord(strings.Join(urls, ",")))
 }
 
 // isAPIServer reports whether the endpoint is an API server of Kubernetes. That usually has another CA than

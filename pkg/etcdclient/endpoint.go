@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 )
 
 // ErrEndpoint is returned for a text that is not the URL or the address of an endpoint.

@@ -9,8 +9,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
-	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/test/support/linux"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
@@ -47,7 +47,7 @@ func TestDiskFillsUpInTheMiddle(t *testing.T) {
 
 	_, err := client.Save(t.Context(), endpoint, filepath.Join(dir, "s.db"), etcdclient.SaveOptions{})
 
-	check(t, err, newfile.ErrNoSpace, "no space left on device")
+	check(t, err, durable.ErrNoSpace, "no space left on device")
 	if left := names(t, dir); len(left) != 1 || left[0] != "neighbour" {
 		t.Errorf("left behind: %q", left)
 	}

@@ -12,8 +12,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/parallel"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 )
 
 // MemberStatus is the status that one member reports, also without a quorum. If Err is set, only Endpoint
@@ -43,7 +43,7 @@ func (s MemberStatus) IsLeader() bool {
 // Members requests the status of all endpoints simultaneously, and returns the results in the order of the
 // endpoints.
 func (c *Client) Members(ctx context.Context) []MemberStatus {
-	return parallel.Map(c.members, func(m *member) MemberStatus { return c.status(ctx, m) })
+	return task.Map(c.members, func(m *member) MemberStatus { return c.status(ctx, m) })
 }
 
 // Status requests the status of one endpoint.

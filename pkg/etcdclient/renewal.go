@@ -4,7 +4,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 )
 
 // renewAll returns the command with which kubeadm renews its certificates. If the CA certificate lies next to its key as on a

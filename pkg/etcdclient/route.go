@@ -15,9 +15,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/reason"
-	"github.com/etcd-restore/etcd-restore/pkg/shellword"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 )
 
 // route connects to servers in the same way as gRPC: through the proxy that the environment variables set
@@ -144,5 +144,5 @@ func (r route) noConnection(address string, err error) error {
 	host, _, _ := net.SplitHostPort(address)
 	why := strings.TrimPrefix(err.Error(), errProxy.Error()+": ")
 	return hint.New(fmt.Errorf("%w: the proxy %s does not reach it: %w", ErrUnreachable, r.proxy.Redacted(), reason.Relayed(errors.New(why))),
-		"correct HTTPS_PROXY or, if etcd can be reached without a proxy: export NO_PROXY=$NO_PROXY,$no_proxy,%s", shellword.Quote(host))
+		"correct HTTPS_PROXY or, if etcd can be reached without a proxy: export NO_PROXY=$NO_PROXY,$no_proxy,%s", notation.ShellWord(host))
 }

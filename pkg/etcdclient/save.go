@@ -12,9 +12,9 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/newfile"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 )
 
 // SaveOptions are the options of Save.
@@ -45,11 +45,11 @@ type Saved struct {
 // and only by a complete snapshot.
 func (c *Client) Save(ctx context.Context, endpoint, path string, opts SaveOptions) (Saved, error) {
 	start := time.Now()
-	if err := newfile.Check(path, opts.Force); err != nil {
+	if err := durable.CheckTarget(path, opts.Force); err != nil {
 		return Saved{}, saveHint(err)
 	}
 
-	part, err := newfile.Create(path)
+	part, err := durable.Create(path)
 	if err != nil {
 		return Saved{}, err
 	}
@@ -80,7 +80,7 @@ func (c *Client) Save(ctx context.Context, endpoint, path string, opts SaveOptio
 }
 
 // saveInto streams a snapshot into a file.
-func (c *Client) saveInto(ctx context.Context, endpoint string, part *newfile.File, opts SaveOptions) (Received, error) {
+func (c *Client) saveInto(ctx context.Context, endpoint string, part *durable.NewFile, opts SaveOptions) (Received, error) {
 	if opts.Compress == nil {
 		return c.Snapshot(ctx, endpoint, part, opts.StreamOptions)
 	}
@@ -99,7 +99,7 @@ func (compressed) Begin(int64) error { return nil }
 
 // complete syncs the file, and calls inspect simultaneously if that is not nil. The file has been written
 // by then, so that inspect reads it from the page cache.
-func complete(ctx context.Context, part *newfile.File, inspect func(context.Context, string) error) error {
+func complete(ctx context.Context, part *durable.NewFile, inspect func(context.Context, string) error) error {
 	synced := make(chan error, 1)
 	go func() { synced <- part.Sync() }()
 	var err error
@@ -111,7 +111,7 @@ func complete(ctx context.Context, part *newfile.File, inspect func(context.Cont
 
 // saveHint adds the flag that replaces an existing file to ErrExists.
 func saveHint(err error) error {
-	if errors.Is(err, newfile.ErrExists) {
+	if errors.Is(err, durable.ErrExists) {
 		return hint.New(err, "give another name, or replace it with: --force")
 	}
 	return err
@@ -332,7 +332,7 @@ func (s *stream) hash(received <-chan []byte, out chan<- []byte) {
 			return
 		}
 	}
-	copy(s.sum[:], hashed.Finish(s.ctx, h))
+	copy(s.sum[:], wrapping.FinishSum(s.ctx, h))
 }
 
 // sinkError marks an error of the sink, which explain returns unchanged.

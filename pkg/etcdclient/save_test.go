@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
-	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
@@ -89,7 +89,7 @@ func TestSaveRefusesToReplace(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if err := save(etcdclient.SaveOptions{}); !errors.Is(err, newfile.ErrExists) {
+	if err := save(etcdclient.SaveOptions{}); !errors.Is(err, durable.ErrExists) {
 		t.Errorf("got %v, want ErrExists", err)
 	}
 	if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, old) {
@@ -115,7 +115,7 @@ func TestSaveDoesNotReplaceALatecomer(t *testing.T) {
 	_, err := client.Save(t.Context(), endpoint, path, etcdclient.SaveOptions{
 		Inspect: func(context.Context, string) error { return os.WriteFile(path, []byte("latecomer"), 0o600) },
 	})
-	if !errors.Is(err, newfile.ErrExists) {
+	if !errors.Is(err, durable.ErrExists) {
 		t.Errorf("got %v, want ErrExists", err)
 	}
 	if got, err := os.ReadFile(path); string(got) != "latecomer" {
@@ -133,17 +133,17 @@ func TestSaveToImpossiblePlaces(t *testing.T) {
 		prepare func(t *testing.T, dir string) (path string)
 		want    error
 	}{
-		"a directory": {func(_ *testing.T, dir string) string { return dir }, newfile.ErrTarget},
+		"a directory": {func(_ *testing.T, dir string) string { return dir }, durable.ErrTarget},
 		"a symbolic link": {func(t *testing.T, dir string) string {
 			return symlink(t, filepath.Join(dir, "old.db"), filepath.Join(dir, "link"))
-		}, newfile.ErrTarget},
-		"a missing parent": {func(_ *testing.T, dir string) string { return filepath.Join(dir, "no", "s.db") }, newfile.ErrTarget},
-		"a file as parent": {func(_ *testing.T, dir string) string { return filepath.Join(dir, "old.db", "s.db") }, newfile.ErrTarget},
+		}, durable.ErrTarget},
+		"a missing parent": {func(_ *testing.T, dir string) string { return filepath.Join(dir, "no", "s.db") }, durable.ErrTarget},
+		"a file as parent": {func(_ *testing.T, dir string) string { return filepath.Join(dir, "old.db", "s.db") }, durable.ErrTarget},
 		"a name too long": {func(_ *testing.T, dir string) string {
 			return filepath.Join(dir, string(bytes.Repeat([]byte("x"), 250)))
 		}, nil},
-		"a device":   {func(*testing.T, string) string { return "/dev/null" }, newfile.ErrTarget},
-		"an FD path": {func(*testing.T, string) string { return "/dev/stdout" }, newfile.ErrTarget},
+		"a device":   {func(*testing.T, string) string { return "/dev/null" }, durable.ErrTarget},
+		"an FD path": {func(*testing.T, string) string { return "/dev/stdout" }, durable.ErrTarget},
 		"a read-only file system": {func(t *testing.T, _ string) string {
 			need.Linux(t)
 			return "/proc/sys/kernel/s.db"
@@ -201,7 +201,7 @@ func TestFailedSaveLeavesNothing(t *testing.T) {
 		}, bad, bad},
 		"not enough space for the announced size": {func(s pb.Maintenance_SnapshotServer) error {
 			return s.Send(&pb.SnapshotResponse{Blob: make([]byte, 4096), RemainingBytes: 1 << 60})
-		}, nil, newfile.ErrNoSpace},
+		}, nil, durable.ErrNoSpace},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -259,7 +259,7 @@ func TestTwoSavesToOneName(t *testing.T) {
 	<-arrived
 	close(bothInspect)
 	first, second := <-results, <-results
-	if (first == nil) == (second == nil) || !errors.Is(errors.Join(first, second), newfile.ErrExists) {
+	if (first == nil) == (second == nil) || !errors.Is(errors.Join(first, second), durable.ErrExists) {
 		t.Errorf("got %v and %v, want one success and one ErrExists", first, second)
 	}
 	if content, err := os.ReadFile(path); err != nil || !bytes.HasPrefix(content, db) {

@@ -9,13 +9,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/reason"
-	"github.com/etcd-restore/etcd-restore/internal/base/rules"
-	"github.com/etcd-restore/etcd-restore/internal/base/versiontag"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
-	"github.com/etcd-restore/etcd-restore/pkg/revision"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 )
 
 var (
@@ -122,13 +122,13 @@ func (c *Config) validateCluster() error {
 }
 
 // Versions returns the etcd versions for which a restore can be made, the oldest first.
-func Versions() []string { return []string{"3.4", "3.5", "3.6", rules.NewestEtcd} }
+func Versions() []string { return []string{"3.4", "3.5", "3.6", safety.NewestEtcd} }
 
 // VersionFor returns for which of [Versions] a restore must be made if an etcd of this minor version will
 // run. For a later version that is the newest one, because etcd can upgrade from it.
 func VersionFor(server string) string {
 	versions := Versions()
-	if newest := versions[len(versions)-1]; versiontag.IsBefore(newest, server) {
+	if newest := versions[len(versions)-1]; notation.IsMinorBefore(newest, server) {
 		return newest
 	}
 	return server

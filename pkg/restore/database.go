@@ -8,9 +8,9 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/boltfile"
 )
 
 // database is a database that is open for writing.

@@ -7,11 +7,10 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/versiontag"
-	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/datalock"
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
 // edit changes the database at path for the new cluster, without reading all of its pages. Every transaction
@@ -133,13 +132,13 @@ func (c *Config) dropAuth(tx *bbolt.Tx, _ decision) error {
 
 // lock removes the lock of an earlier restore, and sets a new one if [Config.Lock] is set.
 func (c *Config) lock(tx *bbolt.Tx, _ decision) error {
-	if err := datalock.Remove(tx); err != nil {
+	if err := schema.RemoveLock(tx); err != nil {
 		return err
 	}
 	if !c.Lock {
 		return nil
 	}
-	return datalock.Set(tx)
+	return schema.SetLock(tx)
 }
 
 // setVersion ends a downgrade that was in progress. If there is a TargetVersion, it also marks the database
@@ -160,7 +159,7 @@ func (c *Config) setVersion(tx *bbolt.Tx, _ decision) error {
 	}
 
 	meta := tx.Bucket([]byte(schema.MetaBucket))
-	if versiontag.IsBefore(c.TargetVersion, "3.6") { // older versions have no storage version
+	if notation.IsMinorBefore(c.TargetVersion, "3.6") { // older versions have no storage version
 		return meta.Delete([]byte(schema.StorageVersionKey))
 	}
 	return meta.Put([]byte(schema.StorageVersionKey), full)

@@ -10,13 +10,13 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/lowpriority"
-	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
-	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 )
 
 // fill writes the dbs of all members, which are identical.
@@ -132,7 +132,7 @@ func (r *run) copySnapshot(ctx context.Context, dbs []*durable.File) (size int64
 	}
 	defer release()
 
-	if stated := unpacked.StatedSize(src.Reader); stated > 0 { // a plain file was measured before
+	if stated := wrapping.StatedSize(src.Reader); stated > 0 { // a plain file was measured before
 		if err := r.measure(stated); err != nil {
 			return 0, digest{}, err
 		}
@@ -145,7 +145,7 @@ func (r *run) copySnapshot(ctx context.Context, dbs []*durable.File) (size int64
 	case !ok:
 		size, d, err = copyAll(ctx, src, dbs, r.Progress)
 	case dbs[0].Clone(file) == nil:
-		lowpriority.Forget(file) // the copy has its own pages in the cache
+		task.DropFromPageCache(file) // the copy has its own pages in the cache
 		size, d, err = copyAll(ctx, dbs[0].File, dbs[1:], r.Progress)
 	default:
 		size, d, err = copyAll(ctx, &copied{from: file, to: dbs[0]}, dbs[1:], r.Progress)
@@ -169,8 +169,8 @@ func (r *run) copySnapshot(ctx context.Context, dbs []*durable.File) (size int64
 // unpackedSource is like source, but uses the decompressed copy of an earlier step, if there is one.
 func (r *run) unpackedSource(ctx context.Context) (src snapshot.Stream, release func(), err error) {
 	if r.Stream == nil {
-		if kept := unpacked.Find(ctx, r.Path); kept != nil {
-			unpacked.Drop(ctx) // TMPDIR may use memory that etcd needs
+		if kept := wrapping.FindUnpacked(ctx, r.Path); kept != nil {
+			wrapping.DropUnpacked(ctx) // TMPDIR may use memory that etcd needs
 			size := kept.Info.Size()
 			return snapshot.Stream{Reader: io.NewSectionReader(kept.File, 0, size), Size: size}, kept.Release, nil
 		}

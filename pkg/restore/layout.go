@@ -14,10 +14,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/mounts"
-	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 )
 
 // run is a restore in progress.
@@ -82,7 +82,7 @@ func checkMounts(ctx context.Context, targets []Target) error {
 			}
 		}
 	}
-	if err := mounts.Check(ctx, "", dirs...); err != nil {
+	if err := disk.CheckMounts(ctx, "", dirs...); err != nil {
 		return fmt.Errorf("%w: %w", datadir.ErrNoPlace, err)
 	}
 	return nil

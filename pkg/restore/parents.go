@@ -9,7 +9,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 )
 
 // missingParents returns the directories above the absolute path that do not exist, the outermost first. It returns an

@@ -7,14 +7,13 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/versiontag"
-	"github.com/etcd-restore/etcd-restore/pkg/evidence"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/datalock"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
-	"github.com/etcd-restore/etcd-restore/pkg/revision"
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
 // Plan describes a restore, before or after it is done.
@@ -112,14 +111,14 @@ func (c *Config) decide(f *snapshot.File, now time.Time, kubernetes kubernetesCh
 	d.oldMembers = facts.Members
 	d.locked = facts.Auth.Lock
 	if d.locked {
-		d.notes = append(d.notes, datalock.Removed)
+		d.notes = append(d.notes, schema.LockRemoved)
 	}
 
 	if facts.Loss != nil {
 		d.notes = append(d.notes, facts.Loss.Warning())
 		d.notes = append(d.notes, facts.Loss.Details()...)
 	}
-	if n := len(c.Cluster.Learners()); n > 1 && !versiontag.IsBefore(c.TargetVersion, "3.6") {
+	if n := len(c.Cluster.Learners()); n > 1 && !notation.IsMinorBefore(c.TargetVersion, "3.6") {
 		d.notes = append(d.notes, fmt.Sprintf("there are %d learners: etcd 3.6 and later do not start with more than one, unless every member has --max-learners=%d", n, n))
 	}
 

@@ -7,8 +7,8 @@ import (
 	"os"
 	"slices"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 )
 
 // sweepAll removes the parts that killed restores to the same targets have left.

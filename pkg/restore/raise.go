@@ -7,10 +7,10 @@ import (
 	"os"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
-	"github.com/etcd-restore/etcd-restore/pkg/revision"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 )
 
 // Raise raises the revision in a snapshot, so that other programs can restore it without doing this themselves.

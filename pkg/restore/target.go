@@ -12,9 +12,9 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 )
 
 // place is the path of a target directory. It does not exist yet, or is an empty directory. An empty

@@ -12,12 +12,12 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/rules"
-	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
-	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
+	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage/logcheck"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
 )
 
 // checkStructure reads the complete db, and returns an error if it is damaged. etcd's own packages check nothing.
@@ -187,7 +187,7 @@ func (e *election) compareContents(ctx context.Context) error {
 		}
 	}
 
-	if len(most) < rules.Majority(len(all)) {
+	if len(most) < safety.Majority(len(all)) {
 		e.dispute = fmt.Sprintf("the databases of %s differ at revision %d, and the WALs do not show which one is right: "+
 			"add the directory of another member, or give a snapshot as --base", strings.Join(all, ", "), at)
 		return nil

@@ -17,10 +17,9 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
-	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
@@ -158,7 +157,7 @@ func (c randomClient) request() *pb.InternalRaftRequest {
 		r = &pb.InternalRaftRequest{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: "app", Role: "root"}}
 	}
 	r.Header = &pb.RequestHeader{Username: []string{"root", "root", "app", ""}[c.IntN(4)], AuthRevision: c.store.auth.Revision()}
-	if c.IntN(10) == 0 && !logentry.ChangesAuth(r) {
+	if c.IntN(10) == 0 && !datadir.ChangesAuth(r) {
 		r.Header.AuthRevision--
 	}
 	return r

@@ -13,11 +13,11 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/version"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
-	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
 )
 
 // database is a database on which entries can be replayed: the db of a member, or a snapshot.
@@ -205,7 +205,7 @@ func (m *member) written(ctx context.Context, from, to uint64) (map[pair]bool, e
 	pairs := map[pair]bool{}
 	log := m.readSteps(ctx, from, to)
 	for next := range log.steps {
-		logentry.EachOperation(logentry.Operations(next.request), nil, func(op *pb.RequestOp, _ []*pb.Compare) {
+		datadir.EachOperation(datadir.Operations(next.request), nil, func(op *pb.RequestOp, _ []*pb.Compare) {
 			if put := op.GetRequestPut(); put != nil {
 				pairs[pairOf(put.Key, put.Value)] = true
 			}

@@ -4,15 +4,15 @@ import (
 	"context"
 	"path/filepath"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
-	"github.com/etcd-restore/etcd-restore/pkg/newfile"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
 )
 
 // draft is the result before it is published.
 type draft struct {
 	replayed
-	out  *newfile.File
+	out  *durable.NewFile
 	temp *scratch.Dir // directory of a draft that is only examined; nil: it is next to the output
 }
 
@@ -24,7 +24,7 @@ func newDraft(path string) (d draft, err error) {
 		}
 		path = filepath.Join(d.temp.Path, "trial.db")
 	}
-	if d.out, err = newfile.Create(path); err != nil {
+	if d.out, err = durable.Create(path); err != nil {
 		d.discard()
 	}
 	return d, err

@@ -11,13 +11,13 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
-	"github.com/etcd-restore/etcd-restore/pkg/newfile"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/boltfile"
 )
 
 // copyTo copies the db to out, or shares its blocks. The db has not changed since its check, because it is locked.
-func (d *database) copyTo(ctx context.Context, out *newfile.File, p Progress) error {
+func (d *database) copyTo(ctx context.Context, out *durable.NewFile, p Progress) error {
 	if d.db == "" {
 		return nil
 	}
@@ -95,7 +95,7 @@ func (m *member) logBytes() (size int64) {
 
 // seal makes a snapshot of the replayed database: it checks the complete database, appends the hash, and
 // syncs the file.
-func seal(ctx context.Context, out *newfile.File, r *Report, p Progress) error {
+func seal(ctx context.Context, out *durable.NewFile, r *Report, p Progress) error {
 	size, err := boltfile.SizeIn(out.OS())
 	if err != nil {
 		return err

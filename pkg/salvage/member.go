@@ -16,15 +16,13 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/rules"
-	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/memberdir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
 // member is a data directory and its content.
@@ -198,11 +196,11 @@ func withoutLog(ctx context.Context, cfg Config, src Source, err error) error {
 		cfg.Sources = []Source{{Dir: dir, WALDir: src.WALDir}}
 		return hint.New(err, "give the data directory, so that its WAL is used, too: %s", command(cfg, nil))
 	}
-	if logs := logsIn(string(memberdir.Of(src.Dir))); len(logs) == 1 && errors.Is(err, datadir.ErrNotDataDir) && src.WALDir == "" {
+	if logs := logsIn(string(datadir.MemberDirOf(src.Dir))); len(logs) == 1 && errors.Is(err, datadir.ErrNotDataDir) && src.WALDir == "" {
 		err = fmt.Errorf("%w; %s has a WAL", err, logs[0])
 	}
 
-	path := memberdir.Of(src.Dir).DB()
+	path := datadir.MemberDirOf(src.Dir).DB()
 	others := slices.DeleteFunc(slices.Clone(cfg.Sources), func(other Source) bool { return other == src })
 	hasKeys, keysErr := repair.HasKeys(ctx, path)
 	if hasKeys && len(others) == 0 {
@@ -285,7 +283,7 @@ func (m *member) last() (term, index uint64) {
 func (m *member) ahead(other *member) bool {
 	term, index := m.last()
 	otherTerm, otherIndex := other.last()
-	return rules.LogEnd{Term: term, Index: index}.Compare(rules.LogEnd{Term: otherTerm, Index: otherIndex}) > 0
+	return safety.LogEnd{Term: term, Index: index}.Compare(safety.LogEnd{Term: otherTerm, Index: otherIndex}) > 0
 }
 
 // name returns the name of the member with this ID, or the ID if it has no name.
@@ -375,7 +373,7 @@ func (m *member) sendFrom(ctx context.Context, dir string, next, to uint64, step
 func newStep(e *raftpb.Entry) (st step, err error) {
 	st.entry = e
 	if e.GetType() == raftpb.EntryNormal && len(e.Data) > 0 {
-		st.request, err = logentry.Decode(e.Data)
+		st.request, err = datadir.DecodeRequest(e.Data)
 	}
 	return st, err
 }

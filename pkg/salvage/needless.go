@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 )
 
 // electBest is elect. If the log cannot be replayed on the user's base, or only in part, it prefers a member's database

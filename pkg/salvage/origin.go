@@ -8,12 +8,11 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/memberdir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage/logcheck"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 )
 
 // This file handles directories whose database and log were not written together, because a user has replaced or renamed one.
@@ -243,7 +242,7 @@ func baseAsDatabase(ctx context.Context, cfg Config) string {
 	if cfg.Base == "" || len(cfg.Sources) != 1 {
 		return ""
 	}
-	if hasKeys, err := repair.HasKeys(ctx, memberdir.Of(cfg.Sources[0].Dir).DB()); hasKeys || err != nil {
+	if hasKeys, err := repair.HasKeys(ctx, datadir.MemberDirOf(cfg.Sources[0].Dir).DB()); hasKeys || err != nil {
 		return ""
 	}
 

@@ -13,7 +13,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/sys/unix"
 
-	"github.com/etcd-restore/etcd-restore/pkg/newfile"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/support/linux"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
@@ -27,14 +27,14 @@ func TestOutput(t *testing.T) {
 	if err := os.WriteFile(cfg.Output, []byte("precious"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Run(t.Context(), cfg); !errors.Is(err, newfile.ErrExists) || !hinted(err) {
+	if _, err := Run(t.Context(), cfg); !errors.Is(err, durable.ErrExists) || !hinted(err) {
 		t.Errorf("got error %v", err)
 	}
 	if b, err := os.ReadFile(cfg.Output); err != nil || string(b) != "precious" {
 		t.Errorf("%q, %v", b, err)
 	}
 	cfg.Output = filepath.Join(t.TempDir(), "none", "s.db")
-	if _, err := Run(t.Context(), cfg); !errors.Is(err, newfile.ErrTarget) || !hinted(err) {
+	if _, err := Run(t.Context(), cfg); !errors.Is(err, durable.ErrTarget) || !hinted(err) {
 		t.Errorf("got error %v", err)
 	}
 	left(t, filepath.Dir(filepath.Dir(cfg.Output)))
@@ -144,7 +144,7 @@ func TestFullDisk(t *testing.T) {
 					t.Error(err)
 				}
 			}()
-			_, err := fails(t, Config{Sources: sources(dir), Tail: TailInclude, Output: filepath.Join(small, "s.db")}, newfile.ErrNoSpace)
+			_, err := fails(t, Config{Sources: sources(dir), Tail: TailInclude, Output: filepath.Join(small, "s.db")}, durable.ErrNoSpace)
 			if !hinted(err) || strings.Contains(err.Error(), ".part") {
 				t.Errorf("%v", err)
 			}

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/reason"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage/logcheck"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
 // readReach determines how far the pages of the member's db reach, whether that db is intact or not.

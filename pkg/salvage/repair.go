@@ -9,9 +9,9 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
-	"github.com/etcd-restore/etcd-restore/pkg/newfile"
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage/repair"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
 // repaired is a database that was rebuilt from damaged ones, with the log replayed on it.
@@ -149,7 +149,7 @@ func (m *member) rebuild(ctx context.Context, cfg Config, remains *repair.Remain
 		}
 		return err
 	})
-	if err != nil && !errors.Is(err, newfile.ErrNoSpace) {
+	if err != nil && !errors.Is(err, durable.ErrNoSpace) {
 		err = explainReplay(err)
 	}
 	if err != nil {

@@ -16,8 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/testing/protocmp"
 
-	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logentry"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 )
 
 // v2 returns a request of the v2 API, as etcd 3.4 and 3.5 write it.
@@ -64,7 +63,7 @@ func TestDecode(t *testing.T) {
 		"put of nothing":        {plain, emptyPut, nil},
 		"garbage":               {[]byte("\xff\xff\xff"), nil, datadir.ErrCorrupt},
 	} {
-		got, err := logentry.Decode(tc.data)
+		got, err := datadir.DecodeRequest(tc.data)
 		if diff := cmp.Diff(tc.want, got, protocmp.Transform()); diff != "" || !errors.Is(err, tc.err) {
 			t.Errorf("%s: error %v, want %v (-want +got)\n%s", name, err, tc.err, diff)
 		}
@@ -78,7 +77,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(wrapped(v2("PUT", "/0/members/abc/attributes", `{"name":"m1"}`)))
 	f.Add(put(2, 5).Data)
 	f.Fuzz(func(t *testing.T, data []byte) {
-		req, err := logentry.Decode(data)
+		req, err := datadir.DecodeRequest(data)
 		if err != nil && (req != nil || !errors.Is(err, datadir.ErrCorrupt)) {
 			t.Errorf("%v, %v", req, err)
 		}

@@ -13,11 +13,11 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/reason"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/memberdir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
-	"github.com/etcd-restore/etcd-restore/pkg/newfile"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage/repair"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 )
 
 // Examine returns the result of the election, and leaves no file. It checks the databases as [Run] does. If they need a
@@ -70,13 +70,13 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 // checkOutput returns an error if the output exists, or if it is inside a data directory, which must not
 // change.
 func checkOutput(cfg Config) error {
-	if err := newfile.Check(cfg.Output, false); err != nil {
+	if err := durable.CheckTarget(cfg.Output, false); err != nil {
 		return err
 	}
 
 	output := resolved(filepath.Dir(cfg.Output)) + string(filepath.Separator)
 	for _, src := range cfg.Sources {
-		files := memberdir.Of(src.Dir)
+		files := datadir.MemberDirOf(src.Dir)
 		for _, dir := range []string{src.Dir, cmp.Or(src.WALDir, files.WAL()), files.Snap()} {
 			if strings.HasPrefix(output, resolved(dir)+string(filepath.Separator)) {
 				return hint.New(fmt.Errorf("%w: the snapshot %s would be in the directory %s, which must not change", ErrConfig, cfg.Output, dir),
@@ -169,7 +169,7 @@ func (e *election) replay(ctx context.Context, cfg Config) error {
 	if err == nil {
 		return nil
 	}
-	if err = d.out.Explain(err); errors.Is(err, newfile.ErrNoSpace) {
+	if err = d.out.Explain(err); errors.Is(err, durable.ErrNoSpace) {
 		return err
 	}
 	return explainReplay(err)

@@ -7,15 +7,14 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/nodesetup"
-	"github.com/etcd-restore/etcd-restore/internal/base/reason"
-	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/memberdir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/wrapping"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 )
 
 // isFile reports whether the only source is a snapshot or a db without a log.
@@ -41,7 +40,7 @@ func salvageWithoutLog(ctx context.Context, cfg Config, err error) (*Report, err
 	if !cfg.AllowDataLoss || !errors.Is(err, errOnlyDatabase) {
 		return nil, err
 	}
-	cfg.Sources = []Source{{Dir: memberdir.Of(cfg.Sources[0].Dir).DB()}}
+	cfg.Sources = []Source{{Dir: datadir.MemberDirOf(cfg.Sources[0].Dir).DB()}}
 	r, fileErr := salvageFile(ctx, cfg)
 	if r != nil && errors.Is(err, ErrConflict) {
 		r.Notes = append(r.Notes, fmt.Sprintf("the WAL is not used: %v", err))

@@ -25,9 +25,9 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/crypto/bcrypt"
 
-	"github.com/etcd-restore/etcd-restore/pkg/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/datalock"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/repair"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage/repair"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
+	dbschema "github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
 // store is etcd's own state machine, on a database that no other process uses. It consists of the parts of an
@@ -149,15 +149,15 @@ func (s *store) dropAlarms() (notes []string) {
 func (s *store) dropLock() ([]string, error) {
 	tx := s.be.BatchTx()
 	tx.LockOutsideApply()
-	_, users := tx.UnsafeRange(schema.AuthUsers, []byte(datalock.User), nil, 0)
-	locked := len(users) == 1 && datalock.IsLock(users[0])
+	_, users := tx.UnsafeRange(schema.AuthUsers, []byte(dbschema.LockUser), nil, 0)
+	locked := len(users) == 1 && dbschema.IsLock(users[0])
 	tx.Unlock()
 	if !locked {
 		return nil, nil
 	}
 	s.auth.AuthDisable()
-	_, err := s.auth.UserDelete(&pb.AuthUserDeleteRequest{Name: datalock.User})
-	return []string{datalock.Removed}, err
+	_, err := s.auth.UserDelete(&pb.AuthUserDeleteRequest{Name: dbschema.LockUser})
+	return []string{dbschema.LockRemoved}, err
 }
 
 // setApplied sets the last entry that the database contains. A database of etcd 3.4 has no term, and would

@@ -6,8 +6,8 @@ import (
 	"hash/maphash"
 	"syscall"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/logcheck"
-	"github.com/etcd-restore/etcd-restore/pkg/newfile"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage/logcheck"
 )
 
 // checkWholeLog compares all keys of the chosen database with a replay of the log on an empty one, if the log has the cluster's
@@ -21,7 +21,7 @@ func (e *election) checkWholeLog(ctx context.Context, cfg Config) error {
 	}
 
 	same, err := w.equalsLog(ctx, cfg)
-	if errors.Is(err, ErrReplay) && !errors.Is(err, newfile.ErrNoSpace) && !errors.As(err, new(syscall.Errno)) {
+	if errors.Is(err, ErrReplay) && !errors.Is(err, durable.ErrNoSpace) && !errors.As(err, new(syscall.Errno)) {
 		return nil // the database makes these entries unnecessary, so they must not prevent a salvage
 	}
 	if err == nil && !same {

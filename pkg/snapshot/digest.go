@@ -10,9 +10,9 @@ import (
 	"io"
 	"path/filepath"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
-	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 )
 
 // Trailer is the result of comparing the database with the SHA-256 after it.
@@ -60,10 +60,10 @@ func (s *File) digest(ctx context.Context) (*digests, error) {
 	}
 
 	h := sha256.New()
-	if _, err := io.CopyBuffer(h, ctxio.Reader(ctx, io.NewSectionReader(s.f, 0, s.size)), make([]byte, 1<<20)); err != nil {
+	if _, err := io.CopyBuffer(h, task.Reader(ctx, io.NewSectionReader(s.f, 0, s.size)), make([]byte, 1<<20)); err != nil {
 		return nil, fmt.Errorf("read %s: %w", s.name, err)
 	}
-	got := hashed.Finish(ctx, h)
+	got := wrapping.FinishSum(ctx, h)
 
 	d := &digests{db: hex.EncodeToString(got), state: TrailerMissing}
 	if s.HasTrailer() {
@@ -84,7 +84,7 @@ func (s *File) digest(ctx context.Context) (*digests, error) {
 
 // assumed returns the hashes that an earlier step has computed, or nil. The trailer must show that they are for this snapshot.
 func (s *File) assumed(ctx context.Context) *digests {
-	known := hashed.Assumed(ctx, s.name)
+	known := wrapping.AssumedSums(ctx, s.name)
 	if known.Database == "" || s.Unchanged() != nil {
 		return nil
 	}

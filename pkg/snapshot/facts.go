@@ -7,10 +7,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/datalock"
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
 // Facts contains the data about the cluster from the small buckets of a database.
@@ -45,7 +44,7 @@ type Auth struct {
 // Warnings returns what the user must know before another program restores the snapshot.
 func (a Auth) Warnings() []string {
 	if a.Lock {
-		return []string{datalock.Kept}
+		return []string{schema.LockKept}
 	}
 	return nil
 }
@@ -100,11 +99,11 @@ func (r *factReader) read() error {
 		schema.ClusterBucket: r.cluster,
 		schema.AuthBucket:    r.auth,
 		schema.AuthUsersBucket: func(_, v []byte) error {
-			if datalock.IsLock(v) {
+			if schema.IsLock(v) {
 				r.facts.Auth.Lock = true
 			} else {
 				r.ownUsers = true
-				r.rootPassword = cmp.Or(r.rootPassword, datalock.RootPassword(v))
+				r.rootPassword = cmp.Or(r.rootPassword, schema.RootPassword(v))
 			}
 			return nil
 		},

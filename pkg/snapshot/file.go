@@ -12,14 +12,14 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/reason"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/memberdir"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/wrapping"
-	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 )
 
 var (
@@ -127,7 +127,7 @@ func isDirectory(path string) error {
 		return hint.New(fmt.Errorf("%w: %s is an empty directory", ErrWrongFile, path), "if an archive should be there, mount it first")
 	}
 	refusal := fmt.Errorf("%w: %s is a directory", ErrWrongFile, path)
-	if _, err := os.Stat(memberdir.Of(path).DB()); err == nil {
+	if _, err := os.Stat(datadir.MemberDirOf(path).DB()); err == nil {
 		return hint.New(refusal, "make a snapshot from this member's database and WAL: %s", hint.SnapshotX("salvage", path).Flag("o", "salvaged.db"))
 	}
 	return hint.New(refusal, "give a snapshot file")

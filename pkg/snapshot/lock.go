@@ -4,7 +4,7 @@ import (
 	"errors"
 	"os"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 )
 
 // lockedByOther takes the shared lock on f. It reports whether an etcd has locked f exclusively, and returns

@@ -7,17 +7,16 @@ import (
 	"math"
 	"os"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
-	"github.com/etcd-restore/etcd-restore/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/wrapping"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 )
 
 // Decompress returns the snapshot in r without its wrappings: gzip, zstd, bzip2, base64, and the text, padding and carriage
 // returns that its SHA-256 shows to be added. Close releases the decoders, but does not close r.
 func Decompress(r io.Reader) (io.ReadCloser, error) {
-	input, is := r.(unpacked.Input)
+	input, is := r.(wrapping.Input)
 	if !is {
 		input.Name = "standard input"
 	}
@@ -50,7 +49,7 @@ func isWrapped(ctx context.Context, name string, f *os.File) (bool, error) {
 
 // unwrapFile returns the snapshot in the file f, which is called name.
 func unwrapFile(ctx context.Context, name string, f *os.File) (*wrapping.Reader, error) {
-	content := func() io.Reader { return ctxio.Reader(ctx, io.NewSectionReader(f, 0, math.MaxInt64)) }
+	content := func() io.Reader { return task.Reader(ctx, io.NewSectionReader(f, 0, math.MaxInt64)) }
 	return wrapping.Unwrap(name, content(), content)
 }
 
@@ -92,7 +91,7 @@ func spool(name string, in io.ReadCloser) (*File, error) {
 }
 
 func copyToTemp(tmp *os.File, in io.Reader) error {
-	if err := unpacked.CheckSpace(os.TempDir(), in); err != nil {
+	if err := wrapping.CheckSpace(os.TempDir(), in); err != nil {
 		return err
 	}
 	_, err := io.Copy(tmp, in)
@@ -101,7 +100,7 @@ func copyToTemp(tmp *os.File, in io.Reader) error {
 
 // openPacked opens the wrapped snapshot in f. It uses the copy of an earlier call, if ctx has kept it.
 func openPacked(ctx context.Context, path string, f *os.File) (*File, error) {
-	if kept := unpacked.Find(ctx, path); kept != nil {
+	if kept := wrapping.FindUnpacked(ctx, path); kept != nil {
 		defer kept.Release()
 		earlier := &File{name: path, f: kept.File, info: kept.Info, size: kept.Info.Size(), users: kept.Users, unpacked: true}
 		if earlier.HasTrailer() {
@@ -115,7 +114,7 @@ func openPacked(ctx context.Context, path string, f *os.File) (*File, error) {
 		return nil, cannotOpen(err)
 	}
 
-	unpacked.Drop(ctx) // frees its space first
+	wrapping.DropUnpacked(ctx) // frees its space first
 	in, err := unwrapFile(ctx, path, f)
 	if err != nil {
 		return nil, err
@@ -126,7 +125,7 @@ func openPacked(ctx context.Context, path string, f *os.File) (*File, error) {
 	}
 
 	if s.info.Size() != source.Size() { // a transfer distinguishes the two by their sizes
-		unpacked.Keep(ctx, source, &unpacked.Copy{File: s.f, Info: s.info, Users: s.users})
+		wrapping.KeepUnpacked(ctx, source, &wrapping.Unpacked{File: s.f, Info: s.info, Users: s.users})
 	}
 	return s, nil
 }

@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/keyset"
-	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
 // Status describes a snapshot. The first five fields have the same names and values as in etcdutl 3.7.
@@ -103,7 +102,7 @@ func (s *File) summarize(ctx context.Context, st *Status, p Progress) error {
 	}
 
 	table := crc32.MakeTable(crc32.Castagnoli)
-	live := keyset.New()
+	live := keyspace.NewKeySet()
 	for _, b := range buckets {
 		st.Hash = crc32.Update(st.Hash, table, []byte(b.Name))
 		err := scan.Walk(b, func(k, v []byte) error {
@@ -127,7 +126,7 @@ func (s *File) summarize(ctx context.Context, st *Status, p Progress) error {
 }
 
 // count updates the set of live keys, and the fields that depend on the key bucket, with one record.
-func (st *Status) count(live *keyset.Set, k, v []byte) error {
+func (st *Status) count(live *keyspace.KeySet, k, v []byte) error {
 	rev, err := schema.ParseRevision(k)
 	if err != nil {
 		return err

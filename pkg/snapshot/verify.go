@@ -10,11 +10,10 @@ import (
 
 	"github.com/coreos/go-semver/semver"
 
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/boltfile"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/datalock"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/keyset"
-	"github.com/etcd-restore/etcd-restore/pkg/internal/db/wrapping"
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/boltfile"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 )
 
 // Severity is the severity of a finding. Only errors forbid a restore.
@@ -124,7 +123,7 @@ func (s *File) CheckStructure(ctx context.Context, p Progress) error {
 }
 
 func (s *File) check(ctx context.Context, p Progress) (*Report, error) {
-	c := &checker{s: s, report: &Report{Findings: []Finding{}, name: s.name}, count: map[Severity]int{}, leases: map[int64]struct{}{}, orphans: keyset.New()}
+	c := &checker{s: s, report: &Report{Findings: []Finding{}, name: s.name}, count: map[Severity]int{}, leases: map[int64]struct{}{}, orphans: keyspace.NewKeySet()}
 	err := c.run(ctx, p)
 	if errors.Is(err, errTooMany) {
 		err = nil
@@ -140,7 +139,7 @@ type checker struct {
 	report  *Report
 	count   map[Severity]int
 	leases  map[int64]struct{}
-	orphans *keyset.Set // keys whose lease does not exist
+	orphans *keyspace.KeySet // keys whose lease does not exist
 	members map[uint64]bool
 	reached int64 // highest revision so far that has a record or is compacted; 0: the compaction cannot be read
 }
@@ -449,8 +448,8 @@ func (c *checker) auth(k, v []byte) error {
 }
 
 func checkUser(_, v []byte) error {
-	if datalock.IsLock(v) {
-		return warning(datalock.Kept)
+	if schema.IsLock(v) {
+		return warning(schema.LockKept)
 	}
 	return nil
 }

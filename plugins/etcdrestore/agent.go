@@ -8,25 +8,24 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/signals"
-	"github.com/etcd-restore/etcd-restore/internal/link/idempotent"
-	"github.com/etcd-restore/etcd-restore/internal/link/sudostream"
-	"github.com/etcd-restore/etcd-restore/pkg/transport"
-	"github.com/etcd-restore/etcd-restore/pkg/transport/detached"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
+	"github.com/etcd-restore/etcd-restore/pkg/link/agent"
+	"github.com/etcd-restore/etcd-restore/pkg/link/ssh"
+	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
-// isAgent reports whether a transport has started this program, see pkg/transport. Users do not type
+// isAgent reports whether a transport has started this program, see pkg/link/transport. Users do not type
 // this command, and it has no flags.
 func isAgent(args []string) bool { return len(args) == 1 && args[0] == transport.AgentVerb }
 
 // isEncryptedAgent is isAgent for a transport that uses sudo.
-func isEncryptedAgent(args []string) bool { return len(args) == 1 && args[0] == sudostream.Verb }
+func isEncryptedAgent(args []string) bool { return len(args) == 1 && args[0] == ssh.EncryptedVerb }
 
 // runEncryptedAgent is runAgent with an encrypted standard input and output.
 func runEncryptedAgent(ctx context.Context, streams cli.Streams) int {
-	return sudostream.Serve(streams.In, streams.Out, func(in io.Reader, out io.Writer) int {
+	return ssh.ServeEncrypted(streams.In, streams.Out, func(in io.Reader, out io.Writer) int {
 		return runAgent(ctx, cli.Streams{In: in, Out: out, ErrOut: streams.ErrOut})
 	})
 }
@@ -41,15 +40,15 @@ func runAgent(ctx context.Context, streams cli.Streams) int {
 	}
 	streams.In = stdin
 
-	request := idempotent.Of(ctx)
+	request := transport.OnceOf(ctx)
 	if request.ID == "" || transport.MakeFolder(logsOf(args)) != nil {
 		return run(ctx, streams, opts, true, args)
 	}
 
-	answer, err := request.Do(ctx, logsOf(args), func() idempotent.Answer {
+	answer, err := request.Do(ctx, logsOf(args), func() transport.OnceAnswer {
 		var out, errOut bytes.Buffer // a write to a dropped link would fail
 		code := run(ctx, cli.Streams{In: stdin, Out: &out, ErrOut: &errOut}, opts, true, args)
-		return idempotent.Answer{Code: code, Stdout: out.Bytes(), Stderr: errOut.Bytes()}
+		return transport.OnceAnswer{Code: code, Stdout: out.Bytes(), Stderr: errOut.Bytes()}
 	})
 	if err != nil {
 		return end(streams, opts, true, err)
@@ -69,16 +68,16 @@ func logsOf(args []string) string {
 	return transport.Logs
 }
 
-// isLeft reports whether this process is a detached job, see pkg/transport/detached. Users do not type
+// isLeft reports whether this process is a detached job, see pkg/link/agent. Users do not type
 // this command, and it has no flags.
-func isLeft(args []string) bool { return len(args) > 3 && args[0] == detached.Verb }
+func isLeft(args []string) bool { return len(args) > 3 && args[0] == agent.JobVerb }
 
 // runLeft runs a detached job. Its output goes to the job's log.
 func runLeft(ctx context.Context, streams cli.Streams, args []string) int {
-	signals.IgnoreHangup()
-	notify := os.Getenv(detached.NotifySocket)
-	_ = os.Unsetenv(detached.NotifySocket)
-	stay, err := detached.Enter(args[1], args[2], notify)
+	task.IgnoreHangup()
+	notify := os.Getenv(agent.NotifySocket)
+	_ = os.Unsetenv(agent.NotifySocket)
+	stay, err := agent.EnterJob(args[1], args[2], notify)
 	if err != nil {
 		return end(streams, cli.NewOptions(), false, err)
 	}

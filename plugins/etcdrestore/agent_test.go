@@ -14,13 +14,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/signals"
-	"github.com/etcd-restore/etcd-restore/pkg/journal"
-	"github.com/etcd-restore/etcd-restore/pkg/transport"
-	"github.com/etcd-restore/etcd-restore/pkg/transport/detached"
-	"github.com/etcd-restore/etcd-restore/pkg/transport/local"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
+	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/link/agent"
+	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
@@ -28,7 +27,7 @@ import (
 // TestMain also runs the program itself, for tests that start it through a transport or as a job.
 func TestMain(m *testing.M) {
 	if isAgent(os.Args[1:]) || isLeft(os.Args[1:]) {
-		ctx := signals.Context()
+		ctx := task.SignalContext()
 		os.Exit(Run(ctx, cli.Streams{In: os.Stdin, Out: os.Stdout, ErrOut: os.Stderr}, os.Args[1:]))
 	}
 	if err := os.Setenv("ETCD_RESTORE_HOSTS_FILE", os.DevNull); err != nil { // not the hosts file of the user who runs the tests
@@ -44,7 +43,7 @@ func thisNode(t *testing.T) transport.Node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return local.New("cp1", program)
+	return transport.NewLocal("cp1", program)
 }
 
 // TestAgent checks that a command behaves the same on another machine, including its exit code and
@@ -90,7 +89,7 @@ func waiting(t *testing.T, dir string) (args []string, letGo func()) {
 }
 
 // leave runs node leave and returns its output.
-func (u *uploads) leave(t *testing.T, name string, args []string) (left detached.Left) {
+func (u *uploads) leave(t *testing.T, name string, args []string) (left agent.Detached) {
 	t.Helper()
 	var out bytes.Buffer
 	kit.Must(t, u.Run(t.Context(), transport.Command{Args: append([]string{"node", "leave", "--name", name, "--"}, args...), Stdout: &out}))

@@ -15,8 +15,8 @@ import (
 	"k8s.io/streaming/pkg/httpstream/wsstream"
 	"sigs.k8s.io/yaml"
 
-	"github.com/etcd-restore/etcd-restore/internal/host/podmember"
-	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/inventory"
+	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -57,7 +57,7 @@ spec:
 // always ready.
 type namespace struct {
 	*pods
-	answer atomic.Pointer[archiverstatus.Status] // of the archiver
+	answer atomic.Pointer[inventory.ArchiverStatus] // of the archiver
 }
 
 func (n *namespace) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -98,7 +98,7 @@ func archivingSet(t *testing.T) (n *namespace, archive func(line string) transcr
 	var set map[string]any
 	kit.Must(t, yaml.Unmarshal([]byte(etcdInSet), &set))
 	p.objects[ofStatefulSet], n = set, &namespace{pods: p}
-	n.answer.Store(&archiverstatus.Status{URL: "s3://backups/app", Writing: true, Encrypted: true, Revision: 7, Until: new(time.Now().Add(time.Hour))})
+	n.answer.Store(&inventory.ArchiverStatus{URL: "s3://backups/app", Writing: true, Encrypted: true, Revision: 7, Until: new(time.Now().Add(time.Hour))})
 	server := httptest.NewServer(n)
 	t.Cleanup(server.Close)
 	return n, func(line string) transcript {
@@ -136,7 +136,7 @@ func TestArchiveSet(t *testing.T) {
 	}
 
 	delete(n.objects, ofStatefulSet)
-	n.answer.Store(&archiverstatus.Status{URL: "s3://backups/app"})
+	n.answer.Store(&inventory.ArchiverStatus{URL: "s3://backups/app"})
 	expect("status", 0, "-n app logs deployment/etcd-etcd-archive")
 	expect("remove --yes", 0, "removed deployment/etcd-etcd-archive, secret/etcd-etcd-archive")
 	if len(n.objects) > 0 {
@@ -150,7 +150,7 @@ func TestArchiveSetDoesNotWrite(t *testing.T) {
 	if got := archive(installInSet); got.code != 0 {
 		t.Fatalf("%+v", got)
 	}
-	n.answer.Store(&archiverstatus.Status{URL: "s3://backups/app", Until: new(time.Now())})
+	n.answer.Store(&inventory.ArchiverStatus{URL: "s3://backups/app", Until: new(time.Now())})
 	got := archive(installInSet + " --interval 77s --no-probe --install-timeout 3s")
 	if now, _ := json.Marshal(n.objects[ofDeployment]); got.code == 0 || strings.Contains(string(now), "1m17s") {
 		t.Errorf("%+v\n%s", got, now)
@@ -204,13 +204,13 @@ func TestPodArchiver(t *testing.T) {
 		t.Setenv("ETCDCTL_"+name, "wrong")
 	}
 	for name, value := range map[string]string{
-		podmember.VarPod: down, "ETCD_DATA_DIR": "/data", "ETCD_ROOT_PASSWORD": "the-password", "KUBERNETES_SERVICE_HOST": "",
+		node.VarPod: down, "ETCD_DATA_DIR": "/data", "ETCD_ROOT_PASSWORD": "the-password", "KUBERNETES_SERVICE_HOST": "",
 		"ETCD_INITIAL_ADVERTISE_PEER_URLS": c.Members[0].PeerURL, "ETCD_ADVERTISE_CLIENT_URLS": "http://127.0.0.1:" + down,
 	} {
 		t.Setenv(name, value)
 	}
 	dir := t.TempDir()
-	got := run(t, podmember.ArchiverVerb, up, "archive", dir, "--once", "--unencrypted", "--spool", t.TempDir())
+	got := run(t, node.ArchiverVerb, up, "archive", dir, "--once", "--unencrypted", "--spool", t.TempDir())
 	if stored, _ := os.ReadDir(dir); got.code != 0 || len(stored) == 0 {
 		t.Errorf("%+v", got)
 	}

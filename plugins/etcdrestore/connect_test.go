@@ -10,11 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/pkg/transport"
-	"github.com/etcd-restore/etcd-restore/pkg/transport/ssh"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cluster"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
+	"github.com/etcd-restore/etcd-restore/pkg/link/ssh"
+	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cluster"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )

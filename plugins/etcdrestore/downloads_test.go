@@ -18,11 +18,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
@@ -140,10 +140,10 @@ func TestCommandsWithSnapshots(t *testing.T) {
 			visit(below, append(slices.Clone(words), below.Name()))
 		}
 		name := strings.Join(words, " ")
-		if _, cached := cmd.Annotations[archiveinput.Cached]; cached != slices.Contains([]string{"plan", "restore", "rebuild", "recover"}, name) {
+		if _, cached := cmd.Annotations[archivecmd.Cached]; cached != slices.Contains([]string{"plan", "restore", "rebuild", "recover"}, name) {
 			t.Errorf("%s uses the cache: %t", name, cached)
 		}
-		if _, takes := cmd.Annotations[archiveinput.OnNodes]; takes || !strings.Contains(cmd.Use, "SNAPSHOT") {
+		if _, takes := cmd.Annotations[archivecmd.OnNodes]; takes || !strings.Contains(cmd.Use, "SNAPSHOT") {
 			return
 		}
 		var out bytes.Buffer

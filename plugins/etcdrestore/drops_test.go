@@ -11,9 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/outage"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
-	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
 	"github.com/etcd-restore/etcd-restore/test/support/linktest"
 )
@@ -74,7 +73,7 @@ func TestDrops(t *testing.T) {
 
 func testDrop(t *testing.T, method reflect.Method, part int) {
 	good := request(t.Context(), &dropping{}, method)
-	short := &dropping{part: part, until: time.Now().Add(outage.Limit / 2)}
+	short := &dropping{part: part, until: time.Now().Add(transport.OutageLimit / 2)}
 	if got := request(t.Context(), short, method); got != good {
 		t.Errorf("a short outage after %d bytes gives %s, and a good link %s", part, got, good)
 	}
@@ -85,7 +84,7 @@ func testDrop(t *testing.T, method reflect.Method, part int) {
 	if (first.Once.ID == "") != slices.Contains(mayRunTwice(), method.Name) {
 		t.Error("it needs either a value for request.repeat, or a reason in mayRunTwice")
 	}
-	got := request(t.Context(), &dropping{part: part, until: time.Now().Add(2 * outage.Limit)}, method)
+	got := request(t.Context(), &dropping{part: part, until: time.Now().Add(2 * transport.OutageLimit)}, method)
 	if got != good && !strings.Contains(got, transport.ErrConnection.Error()) {
 		t.Errorf("a long outage after %d bytes gives %s", part, got)
 	}

@@ -4,45 +4,41 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/etcd-restore/etcd-restore/internal/host/podmember"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
-	"github.com/etcd-restore/etcd-restore/pkg/drill"
-	"github.com/etcd-restore/etcd-restore/pkg/encryption"
-	"github.com/etcd-restore/etcd-restore/pkg/encryptioncheck"
-	"github.com/etcd-restore/etcd-restore/pkg/journal"
-	"github.com/etcd-restore/etcd-restore/pkg/kubeobject"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/drill"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/archivers"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/ready"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/save"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/statefulset"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
+	nodefacts "github.com/etcd-restore/etcd-restore/pkg/host/node"
+	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
+	"github.com/etcd-restore/etcd-restore/pkg/kube/contents"
+	"github.com/etcd-restore/etcd-restore/pkg/kube/encryption"
+	"github.com/etcd-restore/etcd-restore/pkg/kube/kubeobject"
+	"github.com/etcd-restore/etcd-restore/pkg/kube/undo"
+	"github.com/etcd-restore/etcd-restore/pkg/link/agent"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	helperpod "github.com/etcd-restore/etcd-restore/pkg/link/pod"
+	"github.com/etcd-restore/etcd-restore/pkg/link/ssh"
+	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
-	nodefacts "github.com/etcd-restore/etcd-restore/pkg/node"
-	"github.com/etcd-restore/etcd-restore/pkg/nodeprune"
-	"github.com/etcd-restore/etcd-restore/pkg/noderebuild"
-	"github.com/etcd-restore/etcd-restore/pkg/noderejoin"
-	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
-	"github.com/etcd-restore/etcd-restore/pkg/nodevolume"
-	"github.com/etcd-restore/etcd-restore/pkg/preflight"
-	"github.com/etcd-restore/etcd-restore/pkg/proof"
-	"github.com/etcd-restore/etcd-restore/pkg/recovery"
-	"github.com/etcd-restore/etcd-restore/pkg/staticpod"
-	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/pkg/transport"
-	"github.com/etcd-restore/etcd-restore/pkg/transport/detached"
-	helperpod "github.com/etcd-restore/etcd-restore/pkg/transport/pod"
-	"github.com/etcd-restore/etcd-restore/pkg/transport/ssh"
-	"github.com/etcd-restore/etcd-restore/pkg/transport/store"
-	"github.com/etcd-restore/etcd-restore/pkg/transport/sweep"
-	"github.com/etcd-restore/etcd-restore/pkg/undo"
-	"github.com/etcd-restore/etcd-restore/pkg/workflow"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/node"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/object"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/archivers"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/ready"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/remedy"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/save"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/statefulset"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/pkg/run/nodeprune"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/nodevolume"
+	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
+	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/node"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/object"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/prompt"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // exitTable is the only place that maps errors to exit codes.
@@ -72,12 +68,12 @@ func exitTable() exitcode.Table {
 		{Is: membership.ErrInvalid, Code: exitcode.BadUsage},
 		{Is: noderestore.ErrPlan, Code: exitcode.BadUsage},
 		{Is: noderestore.ErrFinished, Code: exitcode.BadUsage},
-		{Is: recovery.ErrPlan, Code: exitcode.BadUsage},
-		{Is: runstate.ErrWhich, Code: exitcode.BadUsage},
+		{Is: clusterrestore.ErrPlan, Code: exitcode.BadUsage},
+		{Is: nodeapi.ErrWhich, Code: exitcode.BadUsage},
 		{Is: noderejoin.ErrPlan, Code: exitcode.BadUsage},
 		{Is: noderebuild.ErrPlan, Code: exitcode.BadUsage},
 		{Is: noderejoin.ErrFinished, Code: exitcode.BadUsage},
-		{Is: prompt.ErrDeclined, Code: exitcode.Interrupted},
+		{Is: output.ErrDeclined, Code: exitcode.Interrupted},
 		{Is: helperpod.ErrCluster, Code: exitcode.Refused},
 		{Is: helperpod.ErrForbidden, Code: exitcode.Refused},
 		{Is: helperpod.ErrAdmission, Code: exitcode.Refused},
@@ -86,13 +82,13 @@ func exitTable() exitcode.Table {
 		{Is: transport.ErrConnection, Code: exitcode.Failed},
 		{Is: transport.ErrFile, Code: exitcode.BadUsage},
 		{Is: transport.ErrDigest, Code: exitcode.Failed}, // the file was intact on the other machine
-		{Is: detached.ErrName, Code: exitcode.BadUsage},
-		{Is: detached.ErrRuns, Code: exitcode.Refused},
-		{Is: sweep.ErrBusy, Code: exitcode.Refused},
+		{Is: agent.ErrJobName, Code: exitcode.BadUsage},
+		{Is: agent.ErrJobRuns, Code: exitcode.Refused},
+		{Is: agent.ErrBusy, Code: exitcode.Refused},
 		{Is: ssh.ErrHost, Code: exitcode.BadUsage},
-		{Is: store.ErrName, Code: exitcode.BadUsage},
+		{Is: agent.ErrUploadName, Code: exitcode.BadUsage},
 		{Is: transport.ErrFolder, Code: exitcode.Refused},
-		{Is: store.ErrBusy, Code: exitcode.Refused},
+		{Is: agent.ErrUploadBusy, Code: exitcode.Refused},
 
 		{Is: journal.ErrLocked, Code: exitcode.Refused},
 		{Is: journal.ErrUnfinished, Code: exitcode.Refused},
@@ -107,9 +103,9 @@ func exitTable() exitcode.Table {
 		{Is: statefulset.ErrLayout, Code: exitcode.Refused},
 		{Is: statefulset.ErrDenied, Code: exitcode.Refused},
 		{Is: statefulset.ErrChanged, Code: exitcode.Refused},
-		{Is: podmember.ErrSettings, Code: exitcode.Refused},
+		{Is: nodefacts.ErrPodSettings, Code: exitcode.Refused},
 		{Is: nodevolume.ErrVolume, Code: exitcode.Refused},
-		{Is: recovery.ErrNodes, Code: exitcode.Refused},
+		{Is: clusterrestore.ErrNodes, Code: exitcode.Refused},
 		{Is: nodeprune.ErrInUse, Code: exitcode.Refused},
 		{Is: noderejoin.ErrNode, Code: exitcode.Refused},
 		{Is: noderebuild.ErrMachine, Code: exitcode.Refused},
@@ -131,8 +127,8 @@ func exitTable() exitcode.Table {
 		{Is: nodefacts.ErrManaged, Code: exitcode.Refused},
 
 		{Is: encryption.ErrConfig, Code: exitcode.BadUsage},
-		{Is: encryptioncheck.ErrUnreadable, Code: exitcode.NeedsPerson},
-		{Is: encryptioncheck.ErrUnknown, Code: exitcode.Failed},
+		{Is: contents.ErrUnreadable, Code: exitcode.NeedsPerson},
+		{Is: contents.ErrEncryptionUnknown, Code: exitcode.Failed},
 
 		{Is: topology.ErrChoice, Code: exitcode.BadUsage},
 		{Is: topology.ErrDisagree, Code: exitcode.Refused},
@@ -146,7 +142,7 @@ func exitTable() exitcode.Table {
 		{Is: undo.ErrOtherCluster, Code: exitcode.Refused},
 		{Is: undo.ErrUnknownCluster, Code: exitcode.Refused},
 		{Is: object.ErrUndone, Code: exitcode.NeedsPerson},
-	}, archiveinput.Codes())
+	}, archivecmd.Codes())
 }
 
 // ofNode returns the exit code of the program on a node, if that caused the error.

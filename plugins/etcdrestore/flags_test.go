@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 )
 
 // TestOldFlags checks that the released name of a flag sets the same value as its new name, and is not in the help.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
 	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -53,7 +53,7 @@ func (k keyed) run(t *testing.T, line string, files map[string]string) string {
 
 	args := strings.Fields(strings.NewReplacer("DIR", k.dir, "PKI", k.pki).Replace(line))
 	var printed bytes.Buffer
-	streams := iostreams.Streams{In: strings.NewReader(""), Out: &printed, ErrOut: &printed}
+	streams := output.Streams{In: strings.NewReader(""), Out: &printed, ErrOut: &printed}
 	if args[0] == "x" {
 		snapshotx.Run(t.Context(), streams, args[1:])
 	} else {

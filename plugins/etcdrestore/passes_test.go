@@ -13,18 +13,16 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
-	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
-	"github.com/etcd-restore/etcd-restore/internal/base/urgent"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/distribute"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
-	"github.com/etcd-restore/etcd-restore/pkg/noderestore"
-	"github.com/etcd-restore/etcd-restore/pkg/preflight"
 	dbrestore "github.com/etcd-restore/etcd-restore/pkg/restore"
-	"github.com/etcd-restore/etcd-restore/pkg/transport"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -71,14 +69,14 @@ func TestPassesOnNode(t *testing.T) {
 		kit.Must(t, loan.Make(t.Context(), nodeapi.SaveRequest{Path: path}, nil))
 	})
 	requirePasses(t, "rchar", len(content), 0, func() {
-		_, err := restore.OpenRemote(t.Context(), nil, nil, restore.Request{Loan: loan})
+		_, err := clusterrestore.OpenRemote(t.Context(), nil, nil, clusterrestore.Choices{Loan: loan})
 		kit.Must(t, err)
-		ctx := hashed.Assume(t.Context(), loan.File.Path, loan.Sums())
+		ctx := wrapping.AssumeSums(t.Context(), loan.File.Path, loan.Sums())
 		_, err = nodeapi.On(node).Decide(ctx, noderestore.Basis{Snapshot: loan.File.Path, InitialCluster: oneMember, TargetVersion: "3.7", Now: time.Now()})
 		kit.Must(t, err)
 		source, err := loan.Keep(t.Context())
 		kit.Must(t, err)
-		_, err = distribute.To(t.Context(), map[string]transport.Node{"cp1": node}, source, distribute.Options{})
+		_, err = fleet.Distribute(t.Context(), map[string]transport.Node{"cp1": node}, source, fleet.DistributeOptions{})
 		kit.Must(t, err)
 	})
 	requirePasses(t, "rchar", len(content), 1, func() { // the default
@@ -102,7 +100,7 @@ func TestByteChangesAfterHash(t *testing.T) {
 		kit.Must(t, os.WriteFile(loan.File.Path, changed, 0o600))
 		source, err := loan.Keep(t.Context())
 		kit.Must(t, err)
-		ctx := urgent.If(hashed.Assume(t.Context(), source.File.Path, loan.Sums()), true)
+		ctx := task.UrgentIf(wrapping.AssumeSums(t.Context(), source.File.Path, loan.Sums()), true)
 		_, err = dbrestore.Run(ctx, dbrestore.Config{
 			Path: source.File.Path, Cluster: cluster, ExpectSHA256: loan.SHA256,
 			Targets: []dbrestore.Target{{Member: "cp1", DataDir: filepath.Join(t.TempDir(), "data")}},
@@ -110,7 +108,7 @@ func TestByteChangesAfterHash(t *testing.T) {
 		if !errors.Is(err, dbrestore.ErrOther) {
 			t.Errorf("byte %d: staging: %v", at, err)
 		}
-		_, err = distribute.To(ctx, s.nodes, source, distribute.Options{Address: func(transport.Node) string { return s.host }})
+		_, err = fleet.Distribute(ctx, s.nodes, source, fleet.DistributeOptions{Address: func(transport.Node) string { return s.host }})
 		if !errors.Is(err, transport.ErrDigest) || !strings.HasPrefix(err.Error(), "cp1: ") {
 			t.Errorf("byte %d: transfer: %v", at, err)
 		}
@@ -124,17 +122,17 @@ func TestUnpackedOnce(t *testing.T) {
 	z, err := zstd.NewWriter(nil)
 	kit.Must(t, err)
 	kit.Must(t, os.WriteFile(path, z.EncodeAll(content, nil), 0o600))
-	ctx := unpacked.WithCache(hashed.WithNotes(t.Context()))
-	defer unpacked.Drop(ctx)
+	ctx := wrapping.WithUnpackedCache(wrapping.WithSumNotes(t.Context()))
+	defer wrapping.DropUnpacked(ctx)
 	var upload transport.File
 	requirePasses(t, "wchar", len(content), 1, func() {
 		kit.Must(t, fleet.ReadSnapshots(ctx, path)[0].Err)
 		_, err := preflight.TakeExcerpt(ctx, path)
 		kit.Must(t, err)
-		file, err := restore.OpenSnapshot(ctx, restore.Request{Snapshot: path}, nil)
+		file, err := clusterrestore.OpenSnapshot(ctx, clusterrestore.Choices{Snapshot: path}, nil)
 		kit.Must(t, err)
 		defer file.Close()
-		upload, err = restore.ForUpload(ctx, file)
+		upload, err = clusterrestore.ForUpload(ctx, file)
 		kit.Must(t, err)
 	})
 	there, err := transport.Send(ctx, node, upload, nil)

@@ -10,13 +10,13 @@ import (
 	"github.com/spf13/pflag"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
-	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/node"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/page"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/results"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/node"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // place is the output of the program without a command: where the user is, and what to run next.
@@ -159,9 +159,9 @@ func (o lookout) answered(kube *topology.Kubernetes) results.Verdict {
 		return results.Verdict{State: topology.StateUnknown, Message: fmt.Sprintf("The API server answers, but some requests failed: %s.", strings.Join(kube.Errors, "; ")), Next: next[:1]}
 	case len(unready) > 0:
 		return results.Verdict{State: topology.StateDegraded, Message: fmt.Sprintf("The API server answers; of its %s, these are not ready: %s.",
-			page.Count(len(kube.Nodes), "control-plane node"), strings.Join(unready, ", ")), Next: next[:1]}
+			output.Counted(len(kube.Nodes), "control-plane node"), strings.Join(unready, ", ")), Next: next[:1]}
 	}
-	return results.Verdict{State: topology.StateHealthy, Message: fmt.Sprintf("The API server answers, and its %s ready.", page.Count(len(kube.Nodes), "control-plane node")+are(len(kube.Nodes))), Next: next}
+	return results.Verdict{State: topology.StateHealthy, Message: fmt.Sprintf("The API server answers, and its %s ready.", output.Counted(len(kube.Nodes), "control-plane node")+are(len(kube.Nodes))), Next: next}
 }
 
 func are(n int) string {
@@ -172,7 +172,7 @@ func are(n int) string {
 }
 
 func (p place) Words() string {
-	var text page.Page
+	var text output.Page
 	switch {
 	case p.planeless:
 		text.Section("This machine is %s, and has no control plane.", p.Node)

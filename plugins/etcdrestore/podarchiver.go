@@ -10,18 +10,18 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/internal/archive/podspec"
-	"github.com/etcd-restore/etcd-restore/internal/host/podmember"
-	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/inventory"
+	"github.com/etcd-restore/etcd-restore/pkg/host/node"
+	"github.com/etcd-restore/etcd-restore/pkg/kube/kubeapi"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
 )
 
-// isPodArchiver reports whether this program runs in the pod of a StatefulSet's archiver, see podmember.ArchiverVerb.
+// isPodArchiver reports whether this program runs in the pod of a StatefulSet's archiver, see node.ArchiverVerb.
 // Users do not type this command.
 func isPodArchiver(args []string) bool {
-	return len(args) > 1 && args[0] == podmember.ArchiverVerb && os.Getenv(podmember.VarPod) != ""
+	return len(args) > 1 && args[0] == node.ArchiverVerb && os.Getenv(node.VarPod) != ""
 }
 
 // runPodArchiver runs the archiver, or answers a request of a workstation. args are the arguments after the verb.
@@ -32,11 +32,11 @@ func runPodArchiver(ctx context.Context, streams cli.Streams, args []string) int
 		if err = connectArchiver(strings.Split(args[0], ",")); err == nil {
 			return snapshotx.Run(ctx, streams, args[1:])
 		}
-	case args[0] == podmember.ArchiverKeep:
-		err = os.WriteFile(filepath.Join(podspec.Spool, archiverstatus.KnownFile), nil, 0o600)
+	case args[0] == node.ArchiverKeep:
+		err = os.WriteFile(filepath.Join(kubeapi.PodSpool, inventory.KnownFile), nil, 0o600)
 	default:
-		var status archiverstatus.Status
-		if status, err = archiverstatus.Ask(ctx, fmt.Sprintf("127.0.0.1:%d", archiverstatus.Port)); err == nil {
+		var status inventory.ArchiverStatus
+		if status, err = inventory.AskArchiver(ctx, fmt.Sprintf("127.0.0.1:%d", inventory.StatusPort)); err == nil {
 			err = json.NewEncoder(streams.Out).Encode(status)
 		}
 	}
@@ -46,7 +46,7 @@ func runPodArchiver(ctx context.Context, streams cli.Streams, args []string) int
 // connectArchiver replaces the variables of etcdctl in etcd's container by the endpoints of all pods and the
 // credentials. So no password appears in a command line.
 func connectArchiver(pods []string) error {
-	member, err := podmember.Read(os.Environ())
+	member, err := node.ReadPodMember(os.Environ())
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func connectArchiver(pods []string) error {
 
 	const prefix = "ETCDCTL_"
 	for _, pair := range os.Environ() {
-		if name, _, _ := strings.Cut(pair, "="); strings.HasPrefix(name, prefix) && name != archiveinput.CustomerKeyVariable {
+		if name, _, _ := strings.Cut(pair, "="); strings.HasPrefix(name, prefix) && name != archivecmd.CustomerKeyVariable {
 			errs = append(errs, os.Unsetenv(name))
 		}
 	}

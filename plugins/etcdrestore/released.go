@@ -5,12 +5,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/runstate"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cluster"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/node"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/object"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cluster"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/node"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/object"
 )
 
 // These names are released: other programs use them. Their implementation can move.
@@ -22,7 +22,7 @@ type (
 	Nodes                  = fleet.Nodes
 	Options                = cli.Options
 	PruneFlags             = cli.PruneFlags
-	RunPlan                = runstate.Plan
+	RunPlan                = nodeapi.RunPlan
 	Streams                = cli.Streams
 	TypeMeta               = cli.TypeMeta
 	Unreached              = fleet.Unreached

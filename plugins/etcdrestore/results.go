@@ -3,10 +3,10 @@ package etcdrestore
 import (
 	"maps"
 
-	archivecommands "github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/archive"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cluster"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/node"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/object"
+	archivecommands "github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/archive"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cluster"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/node"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/object"
 )
 
 // Results returns an empty result for each kind that is printed as JSON, for the generator of the

@@ -17,25 +17,21 @@ import (
 	"github.com/spf13/cobra"
 	_ "k8s.io/client-go/plugin/pkg/client/auth" // for kubeconfigs with an auth-provider, as in kubectl
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
-	"github.com/etcd-restore/etcd-restore/internal/link/askpass"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/pkg/transport"
-	"github.com/etcd-restore/etcd-restore/pkg/workflow"
-	archivecommands "github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/archive"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cluster"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/object"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/undofiles"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/buildinfo"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/kube/undo"
+	"github.com/etcd-restore/etcd-restore/pkg/link/ssh"
+	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
+	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
+	archivecommands "github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/archive"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cluster"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/object"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/prompt"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/secret"
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
 )
@@ -46,8 +42,8 @@ func Run(ctx context.Context, streams cli.Streams, args []string) int {
 	switch {
 	case filepath.Base(os.Args[0]) == "etcdctl-snapshot-x": // the name of the archivers that it copies to the nodes
 		return snapshotx.Run(ctx, streams, args)
-	case askpass.Called(args, os.Getenv):
-		return askpass.Forward(args[0], os.Getenv, streams.Out)
+	case ssh.CalledAsAskpass(args, os.Getenv):
+		return ssh.ForwardQuestion(args[0], os.Getenv, streams.Out)
 	case isAgent(args):
 		return runAgent(ctx, streams)
 	case isEncryptedAgent(args):
@@ -58,7 +54,7 @@ func Run(ctx context.Context, streams cli.Streams, args []string) int {
 		return runLeft(ctx, streams, args)
 	}
 
-	ctx, streams = prompt.WithTerminal(ctx, streams)
+	ctx, streams = output.WithTerminal(ctx, streams)
 	opts := cli.NewOptions()
 	if len(args) > 0 && args[0] == "node" {
 		extendPath()
@@ -70,11 +66,11 @@ func Run(ctx context.Context, streams cli.Streams, args []string) int {
 func run(ctx context.Context, streams cli.Streams, opts *cli.Options, remote bool, args []string) int {
 	args = command.Version(args)
 	mask, streams := secret.Guard(streams)
-	streams.In = archiveinput.Peekable(streams.In)
-	fetcher, streams := archiveinput.NewFetcher(streams)
+	streams.In = archivecmd.Peekable(streams.In)
+	fetcher, streams := archivecmd.NewFetcher(streams)
 	defer fetcher.Close()
-	ctx = unpacked.WithCache(hashed.WithNotes(ctx))
-	defer unpacked.Drop(ctx)
+	ctx = wrapping.WithUnpackedCache(wrapping.WithSumNotes(ctx))
+	defer wrapping.DropUnpacked(ctx)
 
 	root := newRoot(streams, opts)
 	args = command.WithoutPrefix(root, args, "snapshot", "save", "restore")
@@ -114,9 +110,9 @@ func end(streams cli.Streams, opts *cli.Options, remote bool, err error) int {
 		return exitcode.OutputClosed
 	}
 
-	if code == exitcode.Interrupted && !errors.Is(err, prompt.ErrDeclined) { // the answer "no" is not an interruption
+	if code == exitcode.Interrupted && !errors.Is(err, output.ErrDeclined) { // the answer "no" is not an interruption
 		err = exitcode.Interrupt(err)
-		iostreams.DropEcho(streams.ErrOut)
+		output.DropEcho(streams.ErrOut)
 		if errors.Is(err, workflow.ErrStuck) { // the user has to finish the run, even after Ctrl-C
 			code = exitcode.NeedsPerson
 		}
@@ -166,8 +162,8 @@ the program shows which cluster or node it finds, and what to run next.`,
 				return err
 			}
 			if cmd.Flags().Lookup("ssh") != nil {
-				archiveinput.RemoveLeftovers()
-				undofiles.Expire()
+				archivecmd.RemoveLeftovers()
+				undo.ExpireHistoryFiles()
 			}
 
 			cli.SetCommand(opts, cmd)
@@ -250,7 +246,7 @@ func NewCmdVersion(streams cli.Streams, opts *cli.Options) *cobra.Command {
 		Example: "  kubectl etcd-restore version",
 		Args:    command.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			return opts.Print(streams.Out, versionReport{cli.Kind("Version"), buildinfo.Read()})
+			return opts.Print(streams.Out, versionReport{cli.Kind("Version"), command.ReadBuildInfo()})
 		},
 	}
 }
@@ -258,7 +254,7 @@ func NewCmdVersion(streams cli.Streams, opts *cli.Options) *cobra.Command {
 // versionReport is the output of version -o json.
 type versionReport struct {
 	cli.TypeMeta
-	buildinfo.Info
+	command.BuildInfo
 }
 
 func (v versionReport) Words() string {

@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/internal/host/podmember"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/secret/secrettest"
+	"github.com/etcd-restore/etcd-restore/pkg/host/node"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/secrettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
@@ -68,7 +68,7 @@ func TestNamesLikeSecrets(t *testing.T) {
 	const name, peer = "prod-cluster-etcd-0", "http://127.80.80.80:1"
 	data := filepath.Join(t.TempDir(), "bitnami", "etcd", "data")
 	for variable, value := range map[string]string{
-		podmember.VarPod: name, "ETCD_NAME": name, "ETCD_DATA_DIR": data,
+		node.VarPod: name, "ETCD_NAME": name, "ETCD_DATA_DIR": data,
 		"ETCD_INITIAL_ADVERTISE_PEER_URLS": peer, "ETCD_ADVERTISE_CLIENT_URLS": peer,
 		"ETCD_INITIAL_CLUSTER_TOKEN": "etcd-cluster-k8s", "ETCD_AUTH_TOKEN": "jwt,priv-key=/opt/bitnami/etcd/jwt.pem",
 		"ETCD_ROOT_PASSWORD": "prod-cluster-7Hq2", "AUTH_SERVICE_HOST": "127.80.80.81", "A_KEY": "bitnami/etcd",

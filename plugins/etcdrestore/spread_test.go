@@ -18,8 +18,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/etcd-restore/etcd-restore/internal/protocol/distribute"
-	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
+	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
@@ -162,7 +162,7 @@ func TestSpread(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s, source := newSite(t), distribute.Source{File: f}
+			s, source := newSite(t), fleet.UploadSource{File: f}
 			switch s.dropAt = tc.dropAt; {
 			case tc.part:
 				s.put(t, "cp2", f.SHA256+".db.part", tc.onCP2)
@@ -181,7 +181,7 @@ func TestSpread(t *testing.T) {
 			}
 			var warnings string
 			var progress highest
-			paths, err := distribute.To(t.Context(), s.nodes, source, distribute.Options{
+			paths, err := fleet.Distribute(t.Context(), s.nodes, source, fleet.DistributeOptions{
 				Address: func(transport.Node) string { return s.host }, Progress: &progress, Warn: func(err error) { warnings += err.Error() + "\n" },
 			})
 			kit.Must(t, err)
@@ -224,7 +224,7 @@ func TestEstimateUpload(t *testing.T) {
 		f, _ := someFile(t, size)
 		s := newSite(t)
 		s.perByte = 20 * time.Microsecond
-		e, err := distribute.EstimateUpload(t.Context(), distribute.Sample(t.Context(), f.Path), 3, s.nodes["cp1"])
+		e, err := fleet.EstimateUpload(t.Context(), fleet.SampleSizes(t.Context(), f.Path), 3, s.nodes["cp1"])
 		kit.Must(t, err)
 		if e.Measured != measured || e.LinkBytes < f.Size/2 || e.LinkBytes > f.Size*6/10 || s.bytes.Load() > e.LinkBytes/15 {
 			t.Errorf("%d bytes: %+v, after sending %d", size, e, s.bytes.Load())

@@ -10,17 +10,17 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cluster"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cluster"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
 // TestSuggestionsCanBeTyped parses every command that status suggests, in the situations of
-// pkg/topology, with a shell and with this program.
+// pkg/diagnosis/topology, with a shell and with this program.
 func TestSuggestionsCanBeTyped(t *testing.T) {
 	t.Parallel()
-	situations, err := os.ReadFile("../../pkg/topology/testdata/situations.txt")
+	situations, err := os.ReadFile("../../pkg/diagnosis/topology/testdata/situations.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/object"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/object"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 

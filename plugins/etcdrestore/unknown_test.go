@@ -9,15 +9,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/reason"
-	"github.com/etcd-restore/etcd-restore/internal/protocol/nodeapi"
-	"github.com/etcd-restore/etcd-restore/pkg/topology"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/commands/cli"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/fleet/fleettest"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/olddata"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/rejoin"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/save"
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/rejoin"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/save"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
@@ -45,7 +45,7 @@ func TestUnknownNames(t *testing.T) {
 		reason.NoSuchRun: {
 			errorOf(f.FactsWithHashes(ctx, "nosuch")),
 			errorOf(f.LastRestore(ctx)),
-			errorOf(olddata.NewPlan(ctx, f, "nosuch", nil)),
+			errorOf(clusterrestore.NewOldDataPlan(ctx, f, "nosuch", nil)),
 		},
 		reason.NoConnection: {errorOf(rejoin.NewPlan(ctx, f, rejoin.Request{Node: "cp2"}))}, // a member
 	} {

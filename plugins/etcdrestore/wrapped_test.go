@@ -15,10 +15,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/internal/base/hashed"
-	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/procedures/restore"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
@@ -165,12 +164,12 @@ func TestWrappedSnapshotIsRead(t *testing.T) {
 // uploadsOriginal checks that the nodes would receive want.
 func uploadsOriginal(t *testing.T, path string, want []byte) {
 	t.Helper()
-	ctx := unpacked.WithCache(hashed.WithNotes(t.Context()))
-	defer unpacked.Drop(ctx)
-	f, err := restore.OpenSnapshot(ctx, restore.Request{Snapshot: path}, nil)
+	ctx := wrapping.WithUnpackedCache(wrapping.WithSumNotes(t.Context()))
+	defer wrapping.DropUnpacked(ctx)
+	f, err := clusterrestore.OpenSnapshot(ctx, clusterrestore.Choices{Snapshot: path}, nil)
 	kit.Must(t, err)
 	defer f.Close()
-	upload, err := restore.ForUpload(ctx, f)
+	upload, err := clusterrestore.ForUpload(ctx, f)
 	kit.Must(t, err)
 	if upload.SHA256 != fmt.Sprintf("%x", sha256.Sum256(want)) {
 		t.Errorf("the upload is not the original: %+v", upload)

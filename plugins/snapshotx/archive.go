@@ -12,12 +12,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/pkg/archiver"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/archiver"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -52,7 +52,7 @@ cluster can only write to it with --continue.`,
   etcdctl-snapshot-x status s3://backups/prod
   etcdctl-snapshot-x restore s3://backups/prod@14:32 --data-dir /var/lib/new`,
 		GroupID:     groupBackup,
-		Annotations: map[string]string{annotationDials: "", archiveinput.Whole: ""},
+		Annotations: map[string]string{annotationDials: "", archivecmd.Whole: ""},
 		Args:        oneArchive,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.URL = args[0]
@@ -74,7 +74,7 @@ func oneArchive(cmd *cobra.Command, args []string) error {
 		return exitcode.Usage(output.WithHint(fmt.Errorf("%q looks like a command, not like the URL of an archive", args[0]),
 			"did you mean: %s --help? If it is a directory, write ./%s", name, args[0]))
 	}
-	if url, _, ok := archiveinput.Named(args[0]); ok && url != args[0] {
+	if url, _, ok := archivecmd.Named(args[0]); ok && url != args[0] {
 		return command.UsageError(cmd, fmt.Errorf("%s is a point in time of an archive: give %s", args[0], url))
 	}
 	return nil
@@ -162,7 +162,7 @@ func (o *ArchiveOptions) Validate() error {
 	case !o.Unencrypted && !o.Archives.HasKey():
 		return fmt.Errorf("--archive-key is missing: create a key with `%s`, or use --unencrypted", hint.SnapshotX("archive keygen"))
 	}
-	return archiveinput.CheckLine(o.Continue)
+	return archivecmd.CheckLine(o.Continue)
 }
 
 // Run archives the cluster until it is stopped.
@@ -247,7 +247,7 @@ func explainSeal(ctx context.Context, place *archive.Archive, err error) error {
 	}
 	place.Admit(ctx)
 	if keyErr := place.CheckKey(ctx); errors.Is(keyErr, archive.ErrKey) {
-		return output.WithHint(keyErr, "give the %s of this archive, or --unencrypted if it has none; or use another URL", archiveinput.WriteKeyFile)
+		return output.WithHint(keyErr, "give the %s of this archive, or --unencrypted if it has none; or use another URL", archivecmd.WriteKeyFile)
 	}
 	return err
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -16,9 +16,9 @@ func newCmdArchiveCopy(streams Streams, opts *Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "copy FROM TO",
 		Short:       "Copy an archive incrementally to a second location",
-		Long:        archiveinput.CopyHelp(),
-		Example:     archiveinput.CopyExample("etcdctl-snapshot-x"),
-		Annotations: map[string]string{archiveinput.Itself: ""},
+		Long:        archivecmd.CopyHelp(),
+		Example:     archivecmd.CopyExample("etcdctl-snapshot-x"),
+		Annotations: map[string]string{archivecmd.Itself: ""},
 		Args: func(cmd *cobra.Command, args []string) error {
 			if err := o.SetArgs(args); err != nil {
 				return command.UsageError(cmd, err)
@@ -35,7 +35,7 @@ func newCmdArchiveCopy(streams Streams, opts *Options) *cobra.Command {
 
 type archiveCopyOptions struct {
 	*Options
-	archiveinput.Copy
+	archivecmd.Copy
 	streams Streams
 }
 

@@ -3,13 +3,13 @@ package snapshotx
 import (
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/archive/growth"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/inventory"
 )
 
 // growthMeter measures how much an archiver writes, without any request to the store.
 type growthMeter struct {
-	sample growth.Sample
+	sample inventory.GrowthSample
 	until  time.Time // end of the measured period; zero if there is none yet
 }
 
@@ -36,7 +36,7 @@ func (m *growthMeter) archived(until time.Time) {
 }
 
 // current returns the sample, or nil before the first snapshot.
-func (m *growthMeter) current() *growth.Sample {
+func (m *growthMeter) current() *inventory.GrowthSample {
 	if m.sample.SnapshotBytes == 0 {
 		return nil
 	}

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/archive/growth"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/inventory"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -29,7 +29,7 @@ func TestGrowthSample(t *testing.T) {
 	}
 	log.Archived(1, head.Until.Add(20*time.Second))
 	log.Follow("member", &archive.Head{Taken: taken, Until: taken.Add(time.Second), Size: 6000, Since: 1}) // after a new snapshot
-	if got := log.now().Growth; got == nil || *got != (growth.Sample{SnapshotBytes: 6000, ChangeBytes: 1000, ChangeSeconds: 3620}) {
+	if got := log.now().Growth; got == nil || *got != (inventory.GrowthSample{SnapshotBytes: 6000, ChangeBytes: 1000, ChangeSeconds: 3620}) {
 		t.Errorf("%+v", got)
 	}
 }

@@ -6,14 +6,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 func newCmdArchiveKeygen(streams Streams, opts *Options) *cobra.Command {
-	var keys archiveinput.Keygen
+	var keys archivecmd.Keygen
 	cmd := &cobra.Command{
 		Use:   "keygen",
 		Short: "Create the keys for an archive",
@@ -27,7 +27,7 @@ With access to the archive but no key, an attacker cannot read anything, and can
 delete objects, but not change or forge any. With archive-write.key, an attacker
 can also forge objects.
 
-` + archiveinput.KeygenHelp,
+` + archivecmd.KeygenHelp,
 		Example: `  etcdctl-snapshot-x archive keygen
   scp archive-write.key root@10.0.0.1:/etc/etcd/
 
@@ -58,7 +58,7 @@ can also forge objects.
 	return cmd
 }
 
-func keysResult(k archiveinput.Keys) output.Result {
+func keysResult(k archivecmd.Keys) output.Result {
 	text := fmt.Sprintf("%s   can read the archive: keep it safe and outside the cluster\n%s  is for the cluster, and can only write", k.Read, k.Write)
 	if k.Read == "" || k.Write == "" {
 		text = strings.TrimSpace(k.Next(hint.Target{Program: hint.SnapshotXName}))

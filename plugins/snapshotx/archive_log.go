@@ -17,16 +17,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
-	"github.com/etcd-restore/etcd-restore/internal/base/disk"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/pkg/archiver"
-	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/archiver"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/inventory"
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -43,7 +42,7 @@ type archiveLog struct {
 	begun chan struct{} // receives a value when the first snapshot of a timeline is stored
 
 	mu         sync.Mutex
-	status     archiverstatus.Status
+	status     inventory.ArchiverStatus
 	meter      growthMeter
 	reported   string    // the last logged error, "" if it is over
 	refused    bool      // the last write to the archive failed
@@ -52,11 +51,11 @@ type archiveLog struct {
 }
 
 func newArchiveLog(w io.Writer, format output.Format, url string, encrypted bool) *archiveLog {
-	l := &archiveLog{w: w, json: format == output.JSON, registry: prometheus.NewRegistry(), begun: make(chan struct{}, 1), status: archiverstatus.Status{
+	l := &archiveLog{w: w, json: format == output.JSON, registry: prometheus.NewRegistry(), begun: make(chan struct{}, 1), status: inventory.ArchiverStatus{
 		URL: url, Pod: os.Getenv("KUBERNETES_SERVICE_HOST") != "", Encrypted: encrypted,
 	}}
 
-	gauge := func(name, help string, value func(archiverstatus.Status) float64) {
+	gauge := func(name, help string, value func(inventory.ArchiverStatus) float64) {
 		l.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "etcd_archive", Name: name, Help: help},
 			func() float64 { return value(l.now()) }))
 	}
@@ -66,29 +65,29 @@ func newArchiveLog(w io.Writer, format output.Format, url string, encrypted bool
 		return c
 	}
 
-	gauge("revision", "Revision up to which everything is in the archive.", func(s archiverstatus.Status) float64 { return float64(s.Revision) })
+	gauge("revision", "Revision up to which everything is in the archive.", func(s inventory.ArchiverStatus) float64 { return float64(s.Revision) })
 	gauge("last_success_timestamp_seconds", "Time up to which everything is in the archive. Alert on its age.",
-		func(s archiverstatus.Status) float64 { return seconds(s.Until) })
-	gauge("base_timestamp_seconds", "When the newest snapshot was taken.", func(s archiverstatus.Status) float64 { return seconds(s.Taken) })
+		func(s inventory.ArchiverStatus) float64 { return seconds(s.Until) })
+	gauge("base_timestamp_seconds", "When the newest snapshot was taken.", func(s inventory.ArchiverStatus) float64 { return seconds(s.Taken) })
 	gauge("last_proof_timestamp_seconds", "When a snapshot of another member last agreed with the archive.",
-		func(s archiverstatus.Status) float64 { return seconds(s.Proven) })
+		func(s inventory.ArchiverStatus) float64 { return seconds(s.Proven) })
 	gauge("last_drill_timestamp_seconds", "When a restore from the archive was last tested.",
-		func(s archiverstatus.Status) float64 { return seconds(s.Drilled) })
+		func(s inventory.ArchiverStatus) float64 { return seconds(s.Drilled) })
 	gauge("pki_timestamp_seconds", "When archive keep-pki last stored the files for new machines. NaN if the archive cannot have them.",
-		func(s archiverstatus.Status) float64 {
+		func(s inventory.ArchiverStatus) float64 {
 			if !s.Pod || !s.Encrypted {
 				return math.NaN()
 			}
 			return seconds(s.PKI)
 		})
-	gauge("spool_bytes", "Size of the changes that are not in the archive yet.", func(s archiverstatus.Status) float64 { return float64(s.Spooled) })
-	gauge("expiring", "1 if a lifecycle rule of the bucket deletes objects of the archive because of their age.", func(s archiverstatus.Status) float64 {
+	gauge("spool_bytes", "Size of the changes that are not in the archive yet.", func(s inventory.ArchiverStatus) float64 { return float64(s.Spooled) })
+	gauge("expiring", "1 if a lifecycle rule of the bucket deletes objects of the archive because of their age.", func(s inventory.ArchiverStatus) float64 {
 		if slices.ContainsFunc(s.Risks, func(r bucket.Risk) bool { return r.Kind == bucket.RiskExpiry && r.Text != "" }) {
 			return 1
 		}
 		return 0
 	})
-	gauge("writing", "1 if this archiver writes, 0 if it is on standby.", func(s archiverstatus.Status) float64 {
+	gauge("writing", "1 if this archiver writes, 0 if it is on standby.", func(s inventory.ArchiverStatus) float64 {
 		if s.Writing {
 			return 1
 		}
@@ -108,7 +107,7 @@ func seconds(t *time.Time) float64 {
 	return float64(t.UnixMilli()) / 1000
 }
 
-func (l *archiveLog) now() archiverstatus.Status {
+func (l *archiveLog) now() inventory.ArchiverStatus {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.status
@@ -117,7 +116,7 @@ func (l *archiveLog) now() archiverstatus.Status {
 }
 
 // change updates the status.
-func (l *archiveLog) change(f func(*archiverstatus.Status)) {
+func (l *archiveLog) change(f func(*inventory.ArchiverStatus)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	f(&l.status)
@@ -132,11 +131,11 @@ func (l *archiveLog) serve(address string, a *archive.Archive) (stop func(), err
 
 	mux := http.NewServeMux()
 	mux.Handle("/metrics", promhttp.HandlerFor(l.registry, promhttp.HandlerOpts{}))
-	mux.HandleFunc(archiverstatus.Path, func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Query().Has(archiverstatus.Look) {
+	mux.HandleFunc(inventory.StatusPath, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has(inventory.LookParameter) {
 			l.refreshNow(r.Context(), a)
 		}
-		archiverstatus.Serve(l.now).ServeHTTP(w, r)
+		inventory.ServeStatus(l.now).ServeHTTP(w, r)
 	})
 
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
@@ -171,7 +170,7 @@ func (l *archiveLog) Follow(endpoint string, h *archive.Head) {
 		text += fmt.Sprintf(", archived up to revision %d", revision)
 	}
 
-	l.change(func(s *archiverstatus.Status) {
+	l.change(func(s *inventory.ArchiverStatus) {
 		s.Writing = true
 		s.Trouble = ""
 		l.reported = ""
@@ -198,7 +197,7 @@ func (l *archiveLog) Line(name string, origin *archive.Origin) {
 
 // Base is called when a snapshot is in the archive.
 func (l *archiveLog) Base(b archive.Base) {
-	l.change(func(s *archiverstatus.Status) {
+	l.change(func(s *inventory.ArchiverStatus) {
 		s.Taken = &b.Taken
 		l.meter.sample.SnapshotBytes = b.Snapshot.Size
 		if !b.Proven || s.Revision < b.At.Revision { // a new timeline can start at a lower revision than the previous one
@@ -225,7 +224,7 @@ func (l *archiveLog) Base(b archive.Base) {
 // Archived is called when all changes up to a revision are in the archive.
 func (l *archiveLog) Archived(revision int64, until time.Time) {
 	again := false
-	l.change(func(s *archiverstatus.Status) {
+	l.change(func(s *inventory.ArchiverStatus) {
 		again = l.refused
 		l.refused = false
 		s.Revision = revision
@@ -247,13 +246,13 @@ func (l *archiveLog) Archived(revision int64, until time.Time) {
 func (l *archiveLog) refresh(ctx context.Context, a *archive.Archive) {
 	if all, err := a.PKIs(ctx); err == nil && len(all) > 0 {
 		last := all[len(all)-1]
-		l.change(func(s *archiverstatus.Status) {
+		l.change(func(s *inventory.ArchiverStatus) {
 			s.PKI = &last.Time
 			s.PKIDigest = last.Digest
 		})
 	}
 	if last, err := a.LastDrill(ctx); err == nil && !last.IsZero() {
-		l.change(func(s *archiverstatus.Status) { s.Drilled = &last })
+		l.change(func(s *inventory.ArchiverStatus) { s.Drilled = &last })
 	}
 }
 
@@ -263,7 +262,7 @@ const refreshInterval = 6 * time.Hour
 func (l *archiveLog) refreshRegularly(ctx context.Context, a *archive.Archive) {
 	for {
 		l.refresh(ctx, a)
-		if !ctxio.Wait(ctx, refreshInterval) {
+		if !task.Wait(ctx, refreshInterval) {
 			return
 		}
 	}
@@ -288,7 +287,7 @@ func (l *archiveLog) examineRegularly(ctx context.Context, a *archive.Archive) {
 func (l *archiveLog) examine(ctx context.Context, a *archive.Archive) {
 	if dir, err := bucket.Directory(a.Bucket.URL()); err == nil && dir != "" {
 		device := disk.Device(dir)
-		l.change(func(s *archiverstatus.Status) { s.Device = device })
+		l.change(func(s *inventory.ArchiverStatus) { s.Device = device })
 	}
 	if found := a.Risks(ctx, true); ctx.Err() == nil {
 		l.warn(found)
@@ -298,7 +297,7 @@ func (l *archiveLog) examine(ctx context.Context, a *archive.Archive) {
 // warn logs the risks that are new. It does not log what is unknown, because that may be intended.
 func (l *archiveLog) warn(found []bucket.Risk) {
 	var before []bucket.Risk
-	l.change(func(s *archiverstatus.Status) {
+	l.change(func(s *inventory.ArchiverStatus) {
 		before = s.Risks
 		s.Risks = found
 	})
@@ -355,7 +354,7 @@ func (l *archiveLog) stopped() {
 
 // Spooled is called with the size of the changes that are not in the archive yet.
 func (l *archiveLog) Spooled(bytes int64) {
-	l.change(func(s *archiverstatus.Status) {
+	l.change(func(s *inventory.ArchiverStatus) {
 		l.meter.spooled(s.Spooled, bytes)
 		s.Spooled = bytes
 	})
@@ -364,7 +363,7 @@ func (l *archiveLog) Spooled(bytes int64) {
 // StandBy is called with the progress of another archiver, while that one writes.
 func (l *archiveLog) StandBy(h *archive.Head) {
 	first := false
-	l.change(func(s *archiverstatus.Status) {
+	l.change(func(s *inventory.ArchiverStatus) {
 		first = s.Writing || s.Until == nil
 		s.Writing = false
 		s.Trouble = ""
@@ -385,13 +384,13 @@ func (l *archiveLog) Trouble(err error) {
 	if next := (hint.Target{Program: hint.SnapshotXName}).Hint(err); next != "" {
 		text += "; " + next
 	}
-	text = string(iostreams.MaskOf(l.w).Hide([]byte(text))) // the readers of the status do not know the secrets
+	text = string(output.MaskOf(l.w).Hide([]byte(text))) // the readers of the status do not know the secrets
 	if errors.Is(err, archiver.ErrOther) {
-		text = archiverstatus.Never + text
+		text = inventory.Never + text
 	}
 
 	again := false
-	l.change(func(s *archiverstatus.Status) {
+	l.change(func(s *inventory.ArchiverStatus) {
 		again = l.reported == text
 		s.Trouble = text
 		l.reported = text

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/inventory"
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -33,13 +33,13 @@ func TestArchiverStatus(t *testing.T) {
 		ended <- runWith(ctx, nil, "archive", dir, "--unencrypted", "--interval", "1s", "--spool", t.TempDir(),
 			"--endpoints", c.Endpoints()[0], "--cluster", "--metrics", address)
 	}()
-	var status archiverstatus.Status
+	var status inventory.ArchiverStatus
 	for status.Until == nil { // the server starts a moment later
 		select {
 		case got := <-ended:
 			t.Fatalf("%+v", got)
 		case <-time.After(50 * time.Millisecond):
-			status, _ = archiverstatus.Ask(t.Context(), address)
+			status, _ = inventory.AskArchiver(t.Context(), address)
 		}
 	}
 	if status.URL != dir || !status.Writing || status.Revision < etcdtest.AgedRevision+9 || status.Taken == nil || status.Late(time.Now()) || !status.Late(time.Now().Add(time.Hour)) {
@@ -48,7 +48,7 @@ func TestArchiverStatus(t *testing.T) {
 	place, err := bucket.Open(t.Context(), dir, bucket.S3Options{})
 	kit.Must(t, err, (&archive.Archive{Bucket: place}).NoteDrill(t.Context(), time.Now()))
 	time.Sleep(time.Second) // it reads the archive at most once per second
-	if status, err = archiverstatus.Ask(t.Context(), address); err != nil || status.Drilled == nil || status.Encrypted {
+	if status, err = inventory.AskArchiver(t.Context(), address); err != nil || status.Drilled == nil || status.Encrypted {
 		t.Errorf("the status does not have the current state of the archive: %+v, %v", status, err)
 	}
 	c.Members[0].Stop(t) // the one at --endpoints, which has listed the other members
@@ -59,7 +59,7 @@ func TestArchiverStatus(t *testing.T) {
 		case got := <-ended:
 			t.Fatalf("%+v", got)
 		case <-time.After(50 * time.Millisecond):
-			status, _ = archiverstatus.Ask(t.Context(), address)
+			status, _ = inventory.AskArchiver(t.Context(), address)
 		}
 	}
 	if g := status.Growth; g == nil || g.SnapshotBytes == 0 || g.ChangeBytes == 0 || g.SnapshotSeconds != 86400 || status.Device != disk.Device(dir) {

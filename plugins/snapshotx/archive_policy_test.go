@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/archive/jobid"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -75,7 +74,7 @@ func TestPolicyHistory(t *testing.T) {
 			if all := objectsIn(t, target, "policies/*"); step.damage { // an authentic record under another name
 				kit.Must(t, os.Remove(all[len(all)-1]), os.Link(all[0], all[len(all)-1]))
 			}
-			t.Setenv(jobid.Variable, step.job)
+			t.Setenv(archive.JobVariable, step.job)
 			got := runWith(t.Context(), nil, slices.Concat(command, strings.Fields("--keep "+step.keep))...)
 			if got.code != step.code || !strings.Contains(got.err, step.says) || step.says == "" && strings.Contains(got.err, "warning") {
 				t.Errorf("%s, step %d: %+v", command[1], i, got)
@@ -186,12 +185,12 @@ func TestPruneWithNeedlessKey(t *testing.T) {
 func TestPruneWithoutPolicies(t *testing.T) {
 	const url = "s3://backups/prod"
 	for _, tc := range []struct {
-		job             jobid.ID
+		job             archive.JobID
 		recorded, warns bool
-	}{{}, {job: jobid.Inherited}, {job: "new", warns: true}, {recorded: true, warns: true}} {
+	}{{}, {job: archive.InheritedJob}, {job: "new", warns: true}, {recorded: true, warns: true}} {
 		store, _, _ := uploadArchive(t, threeDays(t, archive.Key{}), s3test.Habits{})
 		t.Setenv("ETCDCTL_ARCHIVE_KEY", "")
-		t.Setenv(jobid.Variable, string(tc.job))
+		t.Setenv(archive.JobVariable, string(tc.job))
 		if tc.recorded {
 			requireRun(t, 0, "", "archive", "prune", url, "--keep=1h", "--yes")
 		}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -17,7 +17,7 @@ func newCmdArchivePrune(streams Streams, opts *Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "prune URL --keep TIME",
 		Short: "Delete snapshots and changes that are no longer needed",
-		Long:  archiveinput.PruneHelp,
+		Long:  archivecmd.PruneHelp,
 		Example: `  etcdctl-snapshot-x archive prune s3://backups/prod --keep 30d
   etcdctl-snapshot-x archive prune s3://backups/prod --keep 30d --yes
 
@@ -28,7 +28,7 @@ func newCmdArchivePrune(streams Streams, opts *Options) *cobra.Command {
   # Stop keeping the monthly snapshots
   etcdctl-snapshot-x archive prune s3://backups/prod --yes \
     --keep 14d --keep-daily 90d --give-up monthly`,
-		Annotations: map[string]string{archiveinput.Whole: ""},
+		Annotations: map[string]string{archivecmd.Whole: ""},
 		Args:        oneArchive,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.url = args[0]
@@ -42,7 +42,7 @@ func newCmdArchivePrune(streams Streams, opts *Options) *cobra.Command {
 
 type archivePruneOptions struct {
 	*Options
-	archiveinput.Prune
+	archivecmd.Prune
 	url     string
 	streams Streams
 }

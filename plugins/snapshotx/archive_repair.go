@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -15,11 +15,11 @@ func newCmdArchiveRepair(streams Streams, opts *Options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "repair URL",
 		Short: "Bring back objects that were overwritten or deleted",
-		Long:  archiveinput.RepairHelp,
+		Long:  archivecmd.RepairHelp,
 		Example: `  export ETCDCTL_ARCHIVE_KEY=archive-read.key
   etcdctl-snapshot-x archive repair s3://backups/prod
   etcdctl-snapshot-x archive repair s3://backups/prod --yes`,
-		Annotations: map[string]string{archiveinput.Whole: ""},
+		Annotations: map[string]string{archivecmd.Whole: ""},
 		Args:        oneArchive,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.url = args[0]
@@ -33,7 +33,7 @@ func newCmdArchiveRepair(streams Streams, opts *Options) *cobra.Command {
 
 type archiveRepairOptions struct {
 	*Options
-	archiveinput.Repair
+	archivecmd.Repair
 	url     string
 	streams Streams
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
-	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
@@ -83,11 +83,11 @@ func TestExitTable(t *testing.T) {
 	}{
 		{etcdclient.ErrBroken, 1},
 		{etcdclient.ErrDigest, 5},
-		{newfile.ErrExists, 6},
-		{newfile.ErrNoSpace, 6},
+		{durable.ErrExists, 6},
+		{durable.ErrNoSpace, 6},
 		{etcdclient.ErrLearner, 6},
 		{etcdclient.ErrDifferentClusters, 6},
-		{newfile.ErrTarget, 2},
+		{durable.ErrTarget, 2},
 		{etcdclient.ErrUnreachable, 1},
 		{etcdclient.ErrDenied, 1},
 		{etcdclient.ErrCertificate, 1},

@@ -5,7 +5,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
@@ -19,5 +19,5 @@ func exitTable() exitcode.Table {
 		{Is: errArchiveFindings, Code: exitcode.Integrity},
 		{Is: errSplit, Code: exitcode.Refused},
 		{Is: errSecondCluster, Code: exitcode.Refused},
-	}, exitcode.Common(), archiveinput.Codes())
+	}, exitcode.Common(), archivecmd.Codes())
 }

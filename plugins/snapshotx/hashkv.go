@@ -7,12 +7,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
 )
 
 // NewCmdHashKV returns the command "hashkv".
@@ -29,7 +28,7 @@ revision and compacted revision. FILE is never modified.`,
   etcdctl-snapshot-x hashkv snapshot.db --rev 4711
   etcdctl endpoint hashkv --rev 4711`,
 		GroupID:     groupInspect,
-		Annotations: map[string]string{archiveinput.History: ""},
+		Annotations: map[string]string{archivecmd.History: ""},
 		Args:        oneFile,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.File = args[0]
@@ -63,7 +62,7 @@ func (o *HashKVOptions) Validate() error {
 // Run prints the hash.
 func (o *HashKVOptions) Run(ctx context.Context) error {
 	var h keyspace.Hash
-	err := o.readSnapshot(ctx, func(f *snapshot.File, p *progress.Reporter) (err error) {
+	err := o.readSnapshot(ctx, func(f *snapshot.File, p *output.Progress) (err error) {
 		h, err = f.HashKV(ctx, o.Rev, p)
 		return err
 	})

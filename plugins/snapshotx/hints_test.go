@@ -155,7 +155,7 @@ func followHints(t *testing.T, situations map[string]situation, env []string) *s
 func commandsInHints(t *testing.T) (commands []string) {
 	t.Helper()
 	behindColon := regexp.MustCompile(`: ((?:etcdctl|mkdir|mv|ls|zstd|ulimit|aws|chronyc)[- ][^"%\n]*|--[a-z=-]+")`)
-	for _, dir := range strings.Fields("snapshot restore salvage evidence etcdclient newfile archive bucket ../plugins/snapshotx ../plugins/internal/archiveinput") {
+	for _, dir := range strings.Fields("snapshot restore salvage restore/evidence etcdclient base/durable archive bucket ../plugins/snapshotx ../plugins/internal/archivecmd") {
 		files, err := filepath.Glob("../../pkg/" + dir + "/*.go")
 		kit.Must(t, err)
 		for _, file := range files {

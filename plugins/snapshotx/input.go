@@ -5,22 +5,21 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
 )
 
 // stdin as a file name means standard input.
 const stdin = "-"
 
 // servePipes lets all commands that take a snapshot read it from standard input or a pipe.
-func servePipes(root *cobra.Command, fetcher *archiveinput.Fetcher) {
-	fetcher.ServePipes(root, archiveinput.AsStream, "status", "verify", "hashkv", "restore")
-	fetcher.ServePipes(root, archiveinput.AsSnapshot, "revision")
-	fetcher.ServePipes(root, archiveinput.AsRemains, "salvage")
+func servePipes(root *cobra.Command, fetcher *archivecmd.Fetcher) {
+	fetcher.ServePipes(root, archivecmd.AsStream, "status", "verify", "hashkv", "restore")
+	fetcher.ServePipes(root, archivecmd.AsSnapshot, "revision")
+	fetcher.ServePipes(root, archivecmd.AsRemains, "salvage")
 }
 
 // oneFile is command.OneFile for commands whose names etcdctl uses for live members. If the file is
@@ -43,7 +42,7 @@ type Input struct {
 
 // readSnapshot opens the snapshot and calls read. It finishes the progress before it returns, so that the
 // result is printed below it.
-func (i *Input) readSnapshot(ctx context.Context, read func(*snapshot.File, *progress.Reporter) error) error {
+func (i *Input) readSnapshot(ctx context.Context, read func(*snapshot.File, *output.Progress) error) error {
 	f, err := i.open(ctx)
 	if err != nil {
 		return err

@@ -4,20 +4,19 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
 )
 
 // Options are the flags that all commands have. They are set before cobra calls RunE.
 type Options struct {
 	Format   output.Format
-	Progress progress.Mode
-	Archives archiveinput.Access
+	Progress output.ProgressMode
+	Archives archivecmd.Access
 }
 
 func newOptions() *Options {
-	return &Options{Format: output.Simple, Progress: progress.Auto}
+	return &Options{Format: output.Simple, Progress: output.ProgressAuto}
 }
 
 // AddFlags adds the flags to fs.
@@ -29,7 +28,7 @@ func (o *Options) AddFlags(fs *pflag.FlagSet) {
 
 // registerCompletion registers the values of --write-out and --progress for shell completion.
 func (o *Options) registerCompletion(cmd *cobra.Command) error {
-	for flag, values := range map[string][]string{"write-out": output.Formats(), "progress": progress.Modes()} {
+	for flag, values := range map[string][]string{"write-out": output.Formats(), "progress": output.ProgressModes()} {
 		complete := cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp)
 		if err := cmd.RegisterFlagCompletionFunc(flag, complete); err != nil {
 			return err
@@ -40,10 +39,10 @@ func (o *Options) registerCompletion(cmd *cobra.Command) error {
 
 // Reporter returns a progress reporter for --progress, on which the caller must call Finish. By default, it
 // reports nothing if stderr is not a terminal, because cron mails all output.
-func (o *Options) Reporter(streams Streams) *progress.Reporter {
+func (o *Options) Reporter(streams Streams) *output.Progress {
 	mode := o.Progress
-	if mode == progress.Auto && mode.On(streams.ErrOut) != progress.Bar {
-		mode = progress.None
+	if mode == output.ProgressAuto && mode.On(streams.ErrOut) != output.ProgressBar {
+		mode = output.ProgressNone
 	}
-	return progress.New(mode, streams.ErrOut)
+	return output.NewProgress(mode, streams.ErrOut)
 }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -26,7 +25,7 @@ const pipeTimeout = 5 * time.Second
 // standard input, as etcdctl does.
 func askPassword(ctx context.Context, streams Streams, user string) (string, error) {
 	in, ok := streams.In.(*os.File)
-	if !ok || !iostreams.IsTerminal(in) {
+	if !ok || !output.IsTerminal(in) {
 		return pipedPassword(ctx, streams.In)
 	}
 

@@ -14,12 +14,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/evidence"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
-	"github.com/etcd-restore/etcd-restore/pkg/revision"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -81,7 +81,7 @@ newest state, and URL@MOMENT a point in time, such as @14:32, @-10m or @rev:N.`,
   etcdctl-snapshot-x restore snapshot.db --all-members --output-dir new \
     --initial-cluster $CLUSTER --dry-run`,
 		GroupID:     groupBackup,
-		Annotations: map[string]string{annotationDials: "", archiveinput.Late: ""},
+		Annotations: map[string]string{annotationDials: "", archivecmd.Late: ""},
 		Args:        command.OneFile,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.File = args[0]

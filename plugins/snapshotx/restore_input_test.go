@@ -17,7 +17,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"go.etcd.io/bbolt"
 
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
 // badInput is a file that must not be restored. The file must not change (invariant I1), the target must

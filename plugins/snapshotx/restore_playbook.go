@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
-	"github.com/etcd-restore/etcd-restore/pkg/revision"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 )
 
 // tokenDigits is the number of digits of the snapshot's SHA-256 in a suggested token.

@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/peerprobe"
 )
 
 // errSecondCluster is returned if a restore may be meant to repair one member of a cluster that is still running.
@@ -26,15 +26,15 @@ func (o *RestoreOptions) refuseSecondCluster(ctx context.Context, plan *restore.
 	if len(plan.OldMembers) < 2 {
 		return nil
 	}
-	peers, err := peerprobe.FromMember(ctx, plan.OldMembers, o.DialTimeout)
+	peers, err := etcdclient.ProbePeers(ctx, plan.OldMembers, o.DialTimeout)
 	if err != nil {
 		return output.WithHint(err, "name the members of the new cluster with --initial-cluster")
 	}
 
 	// If several members have addresses of this machine, the restore is probably for one that is down.
-	slices.SortStableFunc(peers, func(a, b peerprobe.Peer) int { return cmp.Compare(o.likelihood(b), o.likelihood(a)) })
+	slices.SortStableFunc(peers, func(a, b etcdclient.Peer) int { return cmp.Compare(o.likelihood(b), o.likelihood(a)) })
 	for _, local := range peers {
-		i := slices.IndexFunc(peers, func(p peerprobe.Peer) bool { return p.Listens && p.ID != local.ID })
+		i := slices.IndexFunc(peers, func(p etcdclient.Peer) bool { return p.Listens && p.ID != local.ID })
 		if !local.Local || i < 0 {
 			continue
 		}
@@ -46,7 +46,7 @@ func (o *RestoreOptions) refuseSecondCluster(ctx context.Context, plan *restore.
 }
 
 // likelihood ranks the old members by how probably the user wants to restore them.
-func (o *RestoreOptions) likelihood(p peerprobe.Peer) int {
+func (o *RestoreOptions) likelihood(p etcdclient.Peer) int {
 	switch {
 	case p.Listens:
 		return 0
@@ -57,7 +57,7 @@ func (o *RestoreOptions) likelihood(p peerprobe.Peer) int {
 }
 
 // meanings returns the commands for each thing that the user may want.
-func (o *RestoreOptions) meanings(plan *restore.Plan, local, running peerprobe.Peer) string {
+func (o *RestoreOptions) meanings(plan *restore.Plan, local, running etcdclient.Peer) string {
 	text := []string{"nothing was changed. Choose what you want to do."}
 	if !local.Listens {
 		text = append(text, fmt.Sprintf("If the other members have a quorum, %s needs no restore. Replace it, and start it with an empty data directory. Add your flags for TLS:", nameOf(local.Member)),

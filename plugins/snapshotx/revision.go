@@ -15,10 +15,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
-	"github.com/etcd-restore/etcd-restore/pkg/evidence"
-	"github.com/etcd-restore/etcd-restore/pkg/revision"
+	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 )
 
@@ -56,7 +56,7 @@ no bump, and fails.`,
   etcdctl-snapshot-x revision /var/lib/etcd --for snapshot.db -w json |
     jq .restore.bump`,
 		GroupID:           groupInspect,
-		Annotations:       map[string]string{annotationDials: "", archiveinput.Schemes: "http https unix unixs"},
+		Annotations:       map[string]string{annotationDials: "", archivecmd.Schemes: "http https unix unixs"},
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: completePaths,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/evidence"
-	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
-	"github.com/etcd-restore/etcd-restore/pkg/revision"
+	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -222,7 +222,7 @@ func (r revisionReport) clusters() []string {
 	ids := map[string]bool{}
 	for _, s := range r.sources {
 		if s.ClusterID != 0 {
-			ids[jsonfield.ID(s.ClusterID)] = true
+			ids[notation.IDField(s.ClusterID)] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(ids))
@@ -242,9 +242,9 @@ func sourceFields(s evidence.Source) []output.Field {
 		{Name: "Finished compaction", Value: s.Finished},
 		{Name: "Consistent index", Value: s.ConsistentIndex},
 		{Name: "Requests above", Value: s.Ahead},
-		{Name: "Member", Value: jsonfield.ID(s.MemberID)},
+		{Name: "Member", Value: notation.IDField(s.MemberID)},
 		{Name: "Member name", Value: s.MemberName},
-		{Name: "Cluster", Value: jsonfield.ID(s.ClusterID)},
+		{Name: "Cluster", Value: notation.IDField(s.ClusterID)},
 		{Name: "Voters", Value: strings.Join(slices.Sorted(maps.Values(voters)), ",")},
 		{Name: "Torn at", Value: s.Torn},
 	}
@@ -322,7 +322,7 @@ func newSourceJSON(s evidence.Source) sourceJSON {
 		Source: s.Name, Kind: string(s.Kind), ProvenRevision: proven(s), HighestRevision: s.Highest(), OpenBecause: s.Open,
 		LastKey: s.LastKey, ScheduledCompaction: s.Scheduled, FinishedCompaction: s.Finished,
 		ConsistentIndex: s.ConsistentIndex, RequestsAbove: s.Ahead,
-		MemberID: jsonfield.ID(s.MemberID), MemberName: s.MemberName, ClusterID: jsonfield.ID(s.ClusterID), TornAt: s.Torn,
+		MemberID: notation.IDField(s.MemberID), MemberName: s.MemberName, ClusterID: notation.IDField(s.ClusterID), TornAt: s.Torn,
 	}
 	if s.Open == "" {
 		j.AtMost = s.Highest()
@@ -330,7 +330,7 @@ func newSourceJSON(s evidence.Source) sourceJSON {
 
 	voters := s.Voters()
 	for _, id := range slices.Sorted(maps.Keys(voters)) {
-		j.Voters = append(j.Voters, voterJSON{jsonfield.ID(id), voters[id]})
+		j.Voters = append(j.Voters, voterJSON{notation.IDField(id), voters[id]})
 	}
 	return j
 }

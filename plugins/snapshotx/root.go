@@ -12,17 +12,14 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archivelist"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/buildinfo"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/secret"
 )
@@ -33,7 +30,7 @@ const (
 )
 
 // Streams are the standard streams of a command.
-type Streams = iostreams.Streams
+type Streams = output.Streams
 
 // Run runs the command line args (without the program's name) and returns the
 // exit code. It prints the error, if any.
@@ -42,10 +39,10 @@ func Run(ctx context.Context, streams Streams, args []string) int {
 	opts := newOptions()
 
 	mask, streams := secret.Guard(streams)
-	fetcher, streams := archiveinput.NewFetcher(streams)
+	fetcher, streams := archivecmd.NewFetcher(streams)
 	defer fetcher.Close()
-	ctx = unpacked.WithCache(ctx)
-	defer unpacked.Drop(ctx)
+	ctx = wrapping.WithUnpackedCache(ctx)
+	defer wrapping.DropUnpacked(ctx)
 
 	root := newRoot(streams, opts)
 	mask.Learn(root, args)
@@ -70,7 +67,7 @@ func Run(ctx context.Context, streams Streams, args []string) int {
 	}
 	if code == exitcode.Interrupted {
 		err = exitcode.Interrupt(err)
-		iostreams.DropEcho(streams.ErrOut)
+		output.DropEcho(streams.ErrOut)
 	}
 
 	switch {
@@ -84,8 +81,8 @@ func Run(ctx context.Context, streams Streams, args []string) int {
 }
 
 // hints returns the target for the commands that this program suggests.
-func hints(access *archiveinput.Access) hint.Target {
-	return hint.Target{Program: hint.SnapshotXName, Keys: archiveinput.KeyFlags(access)}
+func hints(access *archivecmd.Access) hint.Target {
+	return hint.Target{Program: hint.SnapshotXName, Keys: archivecmd.KeyFlags(access)}
 }
 
 // NewRoot returns all commands, to generate manuals and completions. To run a command line, use Run, which
@@ -142,7 +139,7 @@ also be set with the environment variable ETCDCTL_<FLAG>.`,
 		NewCmdVersion(streams, opts),
 	)
 
-	archiveinput.ShowKeyFlags(root, "save", "archive", "archive copy", "archive prune", "archive repair", "status", "verify", "hashkv", "revision", "restore")
+	archivecmd.ShowKeyFlags(root, "save", "archive", "archive copy", "archive prune", "archive repair", "status", "verify", "hashkv", "revision", "restore")
 	command.Builtin(root)
 	markSecrets(root)
 	return root
@@ -180,12 +177,12 @@ func NewCmdVersion(streams Streams, opts *Options) *cobra.Command {
 		Example: "  etcdctl-snapshot-x version",
 		Args:    command.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			return versionResult(buildinfo.Read()).Print(streams.Out, opts.Format)
+			return versionResult(command.ReadBuildInfo()).Print(streams.Out, opts.Format)
 		},
 	}
 }
 
-func versionResult(v buildinfo.Info) output.Result {
+func versionResult(v command.BuildInfo) output.Result {
 	return output.Result{
 		Simple: fmt.Sprintf("%s %s (%s, %s)", hint.SnapshotXName, v.Version, v.Go, v.Platform),
 		Fields: []output.Field{
@@ -200,10 +197,10 @@ func versionResult(v buildinfo.Info) output.Result {
 // Results returns an empty result for each command that prints JSON, by the name of its schema.
 func Results() map[string]any {
 	return map[string]any{
-		"archive-copy":   archiveinput.Copied{},
-		"archive-keygen": archiveinput.Keys{},
-		"archive-prune":  archiveinput.Pruned{},
-		"archive-status": archivelist.Listing{},
+		"archive-copy":   archivecmd.Copied{},
+		"archive-keygen": archivecmd.Keys{},
+		"archive-prune":  archivecmd.Pruned{},
+		"archive-status": archivecmd.Listing{},
 		"archive-verify": verifiedArchive{},
 		"archive-save":   savedArchiveJSON{},
 		"copy-save":      savedCopyJSON{},
@@ -215,7 +212,7 @@ func Results() map[string]any {
 		"save":     saveJSON{},
 		"status":   snapshot.Status{},
 		"verify":   verifyJSON{},
-		"version":  buildinfo.Info{},
+		"version":  command.BuildInfo{},
 	}
 }
 

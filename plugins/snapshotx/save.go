@@ -11,16 +11,15 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
-	"github.com/etcd-restore/etcd-restore/pkg/jsonfield"
-	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/savefile"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/savefile"
 )
 
 // NewCmdSave returns the command "save".
@@ -137,10 +136,10 @@ func (o *SaveOptions) Validate() error {
 // Run saves the snapshot.
 func (o *SaveOptions) Run(ctx context.Context) error {
 	if o.File == stdout {
-		if iostreams.IsTerminal(o.streams.Out) {
+		if output.IsTerminal(o.streams.Out) {
 			return exitcode.Usage(output.WithHint(errors.New("a snapshot cannot be shown on a terminal"), "give a file name instead, or pipe the output to another program"))
 		}
-	} else if err := newfile.Check(o.File, true); err != nil { // whether the file exists is checked later
+	} else if err := durable.CheckTarget(o.File, true); err != nil { // whether the file exists is checked later
 		return err
 	}
 
@@ -320,7 +319,7 @@ func (r saveReport) json() saveJSON {
 		savedFile: r.saved,
 		Revision:  r.saved.Revision,
 		Complete:  r.assured.Complete,
-		Warnings:  jsonfield.List(r.assured.Warnings),
+		Warnings:  notation.ListField(r.assured.Warnings),
 		Seconds:   r.took.Seconds(),
 	}
 	j.Member.Endpoint = r.member.Endpoint

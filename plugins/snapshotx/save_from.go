@@ -8,18 +8,17 @@ import (
 	"os"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/scratch"
-	"github.com/etcd-restore/etcd-restore/internal/base/unpacked"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/pkg/evidence"
-	"github.com/etcd-restore/etcd-restore/pkg/newfile"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
-	"github.com/etcd-restore/etcd-restore/pkg/revision"
+	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/savefile"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/savefile"
 )
 
 // saveFrom writes a snapshot file, or a state from an archive, to a new file.
@@ -32,7 +31,7 @@ func (o *SaveOptions) saveFrom(ctx context.Context) error {
 
 	reporter := o.Reporter(o.streams)
 	defer reporter.Finish()
-	if url, moment, ok := archiveinput.Named(o.From); ok {
+	if url, moment, ok := archivecmd.Named(o.From); ok {
 		return o.saveArchived(ctx, url, moment, reporter)
 	}
 
@@ -70,14 +69,14 @@ type savedCopyJSON struct {
 
 // copyFile copies the snapshot file of --from, and checks the SHA-256 of the copy. name is the name of the snapshot
 // in messages.
-func (o *SaveOptions) copyFile(ctx context.Context, name string, w *scratch.File, p *progress.Reporter) error {
+func (o *SaveOptions) copyFile(ctx context.Context, name string, w *scratch.File, p *output.Progress) error {
 	in, err := o.openFrom(ctx)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
 
-	if err := w.Begin(unpacked.StatedSize(in.Reader)); err != nil {
+	if err := w.Begin(wrapping.StatedSize(in.Reader)); err != nil {
 		return err
 	}
 	p.Start("copying", in.Size)
@@ -118,7 +117,7 @@ func (o *SaveOptions) openFrom(ctx context.Context) (snapshot.Stream, error) {
 }
 
 // counter reports the bytes that are written to it as progress.
-type counter struct{ *progress.Reporter }
+type counter struct{ *output.Progress }
 
 func (c counter) Write(b []byte) (int, error) {
 	c.Add(int64(len(b)))
@@ -126,8 +125,8 @@ func (c counter) Write(b []byte) (int, error) {
 }
 
 // saveArchived writes a state from an archive.
-func (o *SaveOptions) saveArchived(ctx context.Context, url, text string, reporter *progress.Reporter) error {
-	moment, err := archiveinput.Moment(text)
+func (o *SaveOptions) saveArchived(ctx context.Context, url, text string, reporter *output.Progress) error {
+	moment, err := archivecmd.Moment(text)
 	if err != nil {
 		return err
 	}
@@ -144,10 +143,10 @@ func (o *SaveOptions) saveArchived(ctx context.Context, url, text string, report
 	}
 	defer past.Close()
 	reporter.Finish()
-	if err := archiveinput.Check(a, url, past, moment); err != nil {
+	if err := archivecmd.Check(a, url, past, moment); err != nil {
 		return err
 	}
-	archiveinput.Warn(o.streams.ErrOut, past, moment)
+	archivecmd.Warn(o.streams.ErrOut, past, moment)
 
 	from := source{name: url, write: func(w *scratch.File) error { return past.Make(ctx, w, w.OS()) }}
 	if o.raises() && past.State.Highest > past.State.Revision {
@@ -196,7 +195,7 @@ func (o *SaveOptions) raises() bool {
 }
 
 // create writes a snapshot to FILE, raises its revision if the flags say so, and writes its SHA-256.
-func (o *SaveOptions) create(ctx context.Context, from source, p *progress.Reporter) (savedFile, error) {
+func (o *SaveOptions) create(ctx context.Context, from source, p *output.Progress) (savedFile, error) {
 	defer p.Finish() // so that the result is printed below it
 	if o.File == stdout {
 		return savedFile{}, o.createOnStdout(ctx, from, p)
@@ -224,7 +223,7 @@ func (o *SaveOptions) create(ctx context.Context, from source, p *progress.Repor
 }
 
 // createOnStdout needs a temporary file, because the database changes while it is written.
-func (o *SaveOptions) createOnStdout(ctx context.Context, from source, p *progress.Reporter) error {
+func (o *SaveOptions) createOnStdout(ctx context.Context, from source, p *output.Progress) error {
 	db, err := savefile.InTempDir()
 	if err != nil {
 		return err
@@ -232,7 +231,7 @@ func (o *SaveOptions) createOnStdout(ctx context.Context, from source, p *progre
 	defer db.Discard()
 
 	_, err = o.fill(ctx, db, from, p)
-	if errors.Is(err, newfile.ErrNoSpace) || errors.Is(err, restore.ErrSpace) {
+	if errors.Is(err, durable.ErrNoSpace) || errors.Is(err, restore.ErrSpace) {
 		return output.WithHint(err, "set TMPDIR to a directory with enough space for the whole snapshot")
 	}
 	if err != nil {
@@ -249,7 +248,7 @@ func (o *SaveOptions) createOnStdout(ctx context.Context, from source, p *progre
 }
 
 // fill writes the complete snapshot to db, and returns the SHA-256 of its database.
-func (o *SaveOptions) fill(ctx context.Context, db *scratch.File, from source, p *progress.Reporter) (string, error) {
+func (o *SaveOptions) fill(ctx context.Context, db *scratch.File, from source, p *output.Progress) (string, error) {
 	if err := from.write(db); err != nil {
 		return "", db.Explain(err)
 	}

@@ -6,12 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archivelist"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
 )
 
 // NewCmdStatus returns the command "status".
@@ -38,7 +36,7 @@ the periods that can be restored, and any gaps.`,
   # Which period does a continuous backup cover?
   etcdctl-snapshot-x status s3://backups/prod --archive-key archive-read.key`,
 		GroupID:     groupInspect,
-		Annotations: map[string]string{archiveinput.Whole: ""},
+		Annotations: map[string]string{archivecmd.Whole: ""},
 		Args:        oneFile,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.File = args[0]
@@ -54,13 +52,13 @@ type StatusOptions struct {
 
 // Run prints the status.
 func (o *StatusOptions) Run(ctx context.Context) error {
-	if url, moment, ok := archiveinput.Named(o.File); ok && moment == "" {
+	if url, moment, ok := archivecmd.Named(o.File); ok && moment == "" {
 		return o.archiveStatus(ctx, url)
 	}
 
 	var st *snapshot.Status
 	var damage error
-	err := o.readSnapshot(ctx, func(f *snapshot.File, p *progress.Reporter) (err error) {
+	err := o.readSnapshot(ctx, func(f *snapshot.File, p *output.Progress) (err error) {
 		if st, err = f.ReadStatus(ctx, snapshot.StatusOptions{Digest: true, Progress: p}); err != nil {
 			return err
 		}
@@ -117,7 +115,7 @@ func lossWords(l *schema.Loss) (text string) {
 
 // archiveStatus prints the status of an archive.
 func (o *StatusOptions) archiveStatus(ctx context.Context, url string) error {
-	listing, err := archivelist.Read(ctx, &o.Archives, url)
+	listing, err := archivecmd.ReadListing(ctx, &o.Archives, url)
 	if err != nil {
 		return err
 	}

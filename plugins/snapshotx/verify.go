@@ -8,14 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archiveinput"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/archivelist"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/progress"
 )
 
 // NewCmdVerify returns the command "verify".
@@ -40,7 +38,7 @@ snapshots and changes. The exit code is 1 if the key cannot read all of them.`,
   etcdctl-snapshot-x verify snapshot.db --progress=none ||
     mail -s "snapshot.db: verify ended with exit code $?" ops`,
 		GroupID:     groupInspect,
-		Annotations: map[string]string{archiveinput.Whole: ""},
+		Annotations: map[string]string{archivecmd.Whole: ""},
 		Args:        command.OneFile,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.File = args[0]
@@ -65,13 +63,13 @@ var (
 
 // Run verifies the file.
 func (o *VerifyOptions) Run(ctx context.Context) error {
-	if url, moment, ok := archiveinput.Named(o.File); ok && moment == "" {
+	if url, moment, ok := archivecmd.Named(o.File); ok && moment == "" {
 		return o.verifyArchive(ctx, url)
 	}
 
 	var report *snapshot.Report
 	var verdict error
-	err := o.readSnapshot(ctx, func(f *snapshot.File, p *progress.Reporter) (err error) {
+	err := o.readSnapshot(ctx, func(f *snapshot.File, p *output.Progress) (err error) {
 		if report, err = f.Verify(ctx, p); err == nil {
 			verdict = report.TrailerError(!f.LostTrailer())
 		}
@@ -188,7 +186,7 @@ func (o *VerifyOptions) verifyArchive(ctx context.Context, url string) error {
 	defer notes.close()
 	if n := len(notes.done); n > 0 {
 		fmt.Fprintf(o.streams.ErrOut, "continuing a verify that was interrupted: it has checked %s since %s. To check them again, delete %s\n",
-			output.Count(n, "snapshot"), notes.began.Local().Format(archivelist.LocalTime), output.Quote(notes.path))
+			output.Count(n, "snapshot"), notes.began.Local().Format(archivecmd.LocalTime), output.Quote(notes.path))
 	}
 
 	err = a.VerifyRest(ctx, notes.done, reporter, func(v archive.Verdict) {
@@ -243,7 +241,7 @@ func (o *VerifyOptions) staleWarning(ctx context.Context, url string) string {
 	if err != nil {
 		return fmt.Sprintf("warning: the age of the newest backup is not known: %s\n", output.Clean(err.Error()))
 	}
-	return archiveinput.StaleWarning(url, end)
+	return archivecmd.StaleWarning(url, end)
 }
 
 func (r verifiedArchive) result() output.Result {

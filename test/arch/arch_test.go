@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 )
@@ -44,19 +43,18 @@ func TestLinks(t *testing.T) {
 
 func TestSource(t *testing.T) {
 	t.Parallel()
-	library := regexp.MustCompile(`^(pkg|internal)/|/procedures/\w+$`)
 	for path, p := range load(t) {
 		name, inside := strings.CutPrefix(path, Module+"/")
 		if !inside {
 			continue
 		}
-		readsOwnPod := name == "internal/base/nodeview" // its variable is not a setting, but the only sign that the process runs in a pod
-		findings, err := CheckSource(p, Library(library.MatchString(name) && !readsOwnPod))
+		readsOwnPod := name == "pkg/base/disk" // its variable is not a setting, but the only sign that the process runs in a pod
+		findings, err := CheckSource(p, Library(strings.HasPrefix(name, "pkg/") && !readsOwnPod))
 		if err != nil {
 			t.Error(err)
 		}
 		for _, finding := range findings {
-			if name == "internal/base/bounded" && strings.Contains(finding, "variable drained ") {
+			if name == "pkg/base/bounded" && strings.Contains(finding, "variable drained ") {
 				continue // a drained pipe is state of the process, like its standard input
 			}
 			t.Error(finding)

@@ -12,10 +12,10 @@ func TestReadsHaveLimits(t *testing.T) {
 	t.Parallel()
 	reads := regexp.MustCompile(`\b(os\.ReadFile|ioutil\.Read\w+|tls\.LoadX509KeyPair|(cert|keyutil)\.\w+FromFile)\b|\bio\.ReadAll\b(\(io\.(LimitReader|NewSectionReader)\()?`)
 	reasons := map[string]string{
-		"internal/base/bounded/file.go":          "its comments name the functions that it replaces",
-		"internal/base/mounttable/mounttable.go": "the kernel writes it, and it grows with the number of pods",
-		"internal/link/nodeprogram/stream.go":    "the program for the nodes, which was parsed and hashed before",
-		"pkg/datadir/configuration.go":           "a .snap file has etcd's whole v2 store, and etcd reads it into memory, too",
+		"pkg/base/bounded/file.go":             "its comments name the functions that it replaces",
+		"pkg/base/disk/table.go":               "the kernel writes it, and it grows with the number of pods",
+		"pkg/link/nodeprogram/stream.go":       "the program for the nodes, which was parsed and hashed before",
+		"pkg/storage/datadir/configuration.go": "a .snap file has etcd's whole v2 store, and etcd reads it into memory, too",
 	}
 
 	eachFile(t, ".go", func(path, text string) {

@@ -20,22 +20,22 @@ func fixture(t *testing.T) Graph {
 
 func TestCheckLevelsFinds(t *testing.T) {
 	t.Parallel()
-	rest := Level{"rest", Folders{"pkg"}}
-	low := Level{"low", Folders{"pkg/low"}}
+	rest := Folders{"pkg"}
+	low := Folders{"pkg/low"}
 	tests := []struct {
 		name   string
-		levels []Level
+		levels []Folders
 		want   []string
 	}{
-		{"an import of the same level", []Level{rest}, nil},
-		{"an import of a lower level", []Level{rest, low}, nil},
-		{"an import of a higher level", []Level{low, rest}, []string{
-			"house/pkg/low\n\t-> house/pkg/high\n\tinstead: the level low is below rest",
+		{"an import of the same level", []Folders{rest}, nil},
+		{"an import of a lower level", []Folders{rest, low}, nil},
+		{"an import of a higher level", []Folders{low, rest}, []string{
+			"house/pkg/low\n\t-> house/pkg/high\n\tinstead: [pkg/low] is below [pkg]",
 		}},
-		{"a package without a level", []Level{{"some", Folders{"pkg/high", "pkg/wrong", "pkg/correct"}}, low}, []string{
+		{"a package without a level", []Folders{{"pkg/high", "pkg/wrong", "pkg/correct"}, low}, []string{
 			"house/pkg/unlisted has no level",
 		}},
-		{"a folder without a package", []Level{{"prefix", Folders{"pkg/lo"}}, rest}, []string{"pkg/lo has no package"}},
+		{"a folder without a package", []Folders{{"pkg/lo"}, rest}, []string{"pkg/lo has no package"}},
 	}
 	g := fixture(t)
 	for _, tt := range tests {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
 )
@@ -22,11 +22,11 @@ import (
 // spelledOut returns the files that may contain a command of our programs as text, each with the reason.
 func spelledOut() map[string]string {
 	return map[string]string{
-		"pkg/internal/db/datalock/datalock.go": "a constant, for users of other programs",
-		"pkg/internal/host/systemd/systemd.go": "a comment in a file on the node",
-		"pkg/internal/host/barrier/barrier.go": "the text of a file on the node",
-		"plugins/etcdrestore/othertools.go":    "a table of commands that users may have meant",
-		"plugins/snapshotx/elsewhere.go":       "a table of commands that users may have meant",
+		"pkg/storage/schema/lock.go":        "a constant, for users of other programs",
+		"pkg/host/service/systemd.go":       "a comment in a file on the node",
+		"pkg/host/barrier/barrier.go":       "the text of a file on the node",
+		"plugins/etcdrestore/othertools.go": "a table of commands that users may have meant",
+		"plugins/snapshotx/elsewhere.go":    "a table of commands that users may have meant",
 	}
 }
 
@@ -34,30 +34,30 @@ func spelledOut() map[string]string {
 // A command in hint.Either is not listed, because the plugin never prints it.
 func onlySnapshotX() map[string]string {
 	return map[string]string{
-		"commands/archive/install.go":        "archive an etcd without Kubernetes",
-		"commands/node/archiver.go":          "archive an etcd without certificates",
-		"commands/node/save.go":              "combine data directories that were copied to one machine",
-		"commands/object/diff_live.go":       "log in to etcd with a password",
-		"commands/object/objects.go":         "copy a snapshot whose SHA-256 is wrong",
-		"commands/results/saved.go":          "raise the revision in a copy of a snapshot",
-		"internal/archiveinput/keys.go":      "read every snapshot of an archive",
-		"internal/command/instead.go":        "run a command that only etcdctl-snapshot-x has, such as hashkv",
-		"pkg/etcdclient/explain.go":          "log in to etcd with a password",
-		"pkg/evidence/decide.go":             "salvage a directory of the workstation",
-		"pkg/internal/host/layout/steps.go":  "raise the revision in a copy of a snapshot",
-		"pkg/node/layout.go":                 "restore an etcd that an unknown program starts",
-		"pkg/noderestore/make.go":            "raise the revision in a copy of a snapshot",
-		"pkg/noderestore/olddata.go":         "combine data directories that were copied to one machine",
-		"pkg/preflight/origin.go":            "describe a snapshot whose objects cannot be read",
-		"pkg/preflight/snapshot.go":          "show the storage version of a snapshot",
-		"pkg/salvage/election.go":            "salvage a directory of the workstation",
-		"pkg/salvage/member.go":              "restore into a directory",
-		"pkg/internal/db/wrapping/errors.go": "repair a snapshot file",
-		"pkg/snapshot/file.go":               "salvage a directory of the workstation",
-		"pkg/topology/verdict.go":            "restore an etcd that an unknown program starts",
-		"pkg/transport/pod/target.go":        "save an etcd by its URL",
-		"procedures/archivers/etcd.go":       "archive an etcd that no node can reach",
-		"procedures/statefulset/claims.go":   "restore into a directory",
+		"archive/install.go":                "archive an etcd without Kubernetes",
+		"node/archiver.go":                  "archive an etcd without certificates",
+		"node/save.go":                      "combine data directories that were copied to one machine",
+		"object/diff_live.go":               "log in to etcd with a password",
+		"object/objects.go":                 "copy a snapshot whose SHA-256 is wrong",
+		"results/saved.go":                  "raise the revision in a copy of a snapshot",
+		"internal/archivecmd/keys.go":       "read every snapshot of an archive",
+		"internal/command/instead.go":       "run a command that only etcdctl-snapshot-x has, such as hashkv",
+		"pkg/etcdclient/explain.go":         "log in to etcd with a password",
+		"pkg/restore/evidence/decide.go":    "salvage a directory of the workstation",
+		"pkg/host/layout/steps.go":          "raise the revision in a copy of a snapshot",
+		"pkg/host/node/layout.go":           "restore an etcd that an unknown program starts",
+		"pkg/run/noderestore/make.go":       "raise the revision in a copy of a snapshot",
+		"pkg/run/noderestore/olddata.go":    "combine data directories that were copied to one machine",
+		"pkg/run/preflight/origin.go":       "describe a snapshot whose objects cannot be read",
+		"pkg/run/preflight/snapshot.go":     "show the storage version of a snapshot",
+		"pkg/salvage/election.go":           "salvage a directory of the workstation",
+		"pkg/salvage/member.go":             "restore into a directory",
+		"pkg/storage/wrapping/errors.go":    "repair a snapshot file",
+		"pkg/snapshot/file.go":              "salvage a directory of the workstation",
+		"pkg/diagnosis/topology/verdict.go": "restore an etcd that an unknown program starts",
+		"pkg/link/pod/target.go":            "save an etcd by its URL",
+		"pkg/cluster/archivers/etcd.go":     "archive an etcd that no node can reach",
+		"pkg/cluster/statefulset/claims.go": "restore into a directory",
 	}
 }
 
@@ -81,7 +81,7 @@ func below(root *cobra.Command) map[string]*cobra.Command {
 // false, the children of the node are skipped.
 func eachNode(t *testing.T, visit func(path string, n ast.Node) bool) {
 	t.Helper()
-	product := regexp.MustCompile(`^(\.\./)*(internal|pkg|plugins)/`)
+	product := regexp.MustCompile(`^(\.\./)*(pkg|plugins)/`)
 	eachFile(t, ".go", func(path, text string) {
 		if !product.MatchString(path) || strings.HasSuffix(path, "_test.go") || strings.Contains(path, "/base/hint/") {
 			return

@@ -17,8 +17,8 @@ var defaultPath = regexp.MustCompile(`/etc/kubernetes|/var/lib/kubelet|/var/lib/
 // because installers choose other paths.
 func TestDefaultPaths(t *testing.T) {
 	t.Parallel()
-	product := regexp.MustCompile(`^\.\./\.\./(cmd|internal|pkg|plugins)/`)
-	exempt := regexp.MustCompile(`_test\.go$|/internal/base/nodesetup/|/pkg/internal/host/layout/`) // layout describes other distributions
+	product := regexp.MustCompile(`^\.\./\.\./(cmd|pkg|plugins)/`)
+	exempt := regexp.MustCompile(`_test\.go$|/pkg/base/nodesetup/|/pkg/host/layout/`) // layout describes other distributions
 
 	eachFile(t, ".go", func(path, text string) {
 		path = filepath.ToSlash(path)

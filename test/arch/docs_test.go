@@ -100,20 +100,18 @@ func anchors(t *testing.T, path string) (all []string) {
 	return all
 }
 
-// TestMap checks that the map in docs/dev/architecture.md has every public package.
+// TestMap checks that docs/dev/architecture.md names every package of the product.
 func TestMap(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../docs/dev/architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	packages, err := os.ReadDir("../../pkg")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, p := range packages {
-		if p.IsDir() && p.Name() != "internal" && !strings.Contains(string(text), "`"+p.Name()+"`") {
-			t.Errorf("add pkg/%s to its level in docs/dev/architecture.md", p.Name())
+	g := load(t)
+	for _, path := range slices.Concat(g.packagesIn(Module+"/pkg"), g.packagesIn(Module+"/plugins")) {
+		named := regexp.MustCompile(`[ /]` + filepath.Base(path) + `/ `)
+		if !named.Match(text) {
+			t.Errorf("add %s to the tree in docs/dev/architecture.md", path)
 		}
 	}
 }

@@ -11,12 +11,6 @@ import (
 // same table names more closely.
 type Folders []string
 
-// Level is a group of packages that may import each other, and lower levels.
-type Level struct {
-	Name string
-	Folders
-}
-
 // Restriction has the packages that its folders must not import, not even through another package of the module.
 type Restriction struct {
 	Bans []Ban
@@ -70,7 +64,7 @@ func emptyFolders[E entry](g Graph, module string, table []E) []string {
 }
 
 // CheckLevels returns the imports of a higher level, and the packages of a module that have no level.
-func CheckLevels(g Graph, module string, levels []Level) []string {
+func CheckLevels(g Graph, module string, levels []Folders) []string {
 	findings := emptyFolders(g, module, levels)
 	for _, path := range g.packagesIn(module) {
 		own := closest(levels, module, path)
@@ -80,8 +74,7 @@ func CheckLevels(g Graph, module string, levels []Level) []string {
 		}
 		for _, imported := range g[path].Imports {
 			if other := closest(levels, module, imported); other > own {
-				instead := fmt.Sprintf("the level %s is below %s: move the shared code down, or declare an interface",
-					levels[own].Name, levels[other].Name)
+				instead := fmt.Sprintf("%s is below %s: move the shared code down, or declare an interface", levels[own], levels[other])
 				findings = append(findings, finding([]string{path, imported}, instead))
 			}
 		}

@@ -18,28 +18,28 @@ import (
 
 // localPaths returns the packages and functions that use filepath on the workstation, for its own files.
 func localPaths() []string {
-	const cli, procedures = "plugins/etcdrestore/internal/commands/cli.", "plugins/etcdrestore/internal/procedures/"
+	const cli, procedures = "plugins/etcdrestore/internal/cli.", "pkg/cluster/"
 	return []string{
-		"internal/link/nodeprogram", "pkg/bucket/internal/s3/awsconfig", "internal/base/durable",
-		"pkg/newfile", "pkg/snapshot", "pkg/internal/db/memberdir", "plugins/internal/archiveinput", "plugins/internal/savefile",
-		"pkg/noderebuild.inCopy", "pkg/noderebuild.Plan.missingFor", "pkg/noderestore.identify", "pkg/staticpod.Read", "pkg/staticpod.File.isNamed",
-		"internal/base/filemode", "internal/base/scratch", "pkg/archive.Archive.cachePath", "pkg/transport/ssh.link",
+		"pkg/link/nodeprogram", "pkg/bucket/internal/s3", "pkg/base/durable",
+		"pkg/snapshot", "pkg/storage/datadir", "plugins/internal/archivecmd", "pkg/snapshot/savefile",
+		"pkg/run/noderebuild.inCopy", "pkg/run/noderebuild.Plan.missingFor", "pkg/run/noderestore.identify", "pkg/host/staticpod.Read", "pkg/host/staticpod.File.isNamed",
+		"pkg/base/disk", "pkg/base/scratch", "pkg/archive.Archive.cachePath", "pkg/link/ssh.link",
 		cli + "ClusterOptions.wrongKubeconfig", cli + "Options.OpenHosts", cli + "hostsFile", cli + "Options.noKubeconfig", cli + "Machine", cli + "inNode",
-		"plugins/etcdrestore/internal/commands/cluster.HostsOptions.Run",
-		"plugins/etcdrestore/internal/commands/cluster.recovering.withPlan", procedures + "remedy.Remember", procedures + "remedy.recordOf",
+		"plugins/etcdrestore/internal/cluster.HostsOptions.Run",
+		"plugins/etcdrestore/internal/cluster.recovering.withPlan", procedures + "remedy.Remember", procedures + "remedy.recordOf",
 		procedures + "fleet.SendSecret", procedures + "fleet.Loan.fetch", procedures + "fleet.Loan.takeOver",
-		procedures + "fleet.Loan.Save", procedures + "fleet.hasDownload", procedures + "undofiles",
-		"internal/base/partfile", "pkg/internal/db/wrapping", "plugins/etcdrestore/internal/commands/object.mayBeSnapshot",
-		"plugins/etcdrestore/internal/commands/archive.ArchiveInstallOptions.readKeyFile",
+		procedures + "fleet.Loan.Save", procedures + "fleet.hasDownload", "pkg/kube/undo",
+		"pkg/storage/wrapping", "plugins/etcdrestore/internal/object.mayBeSnapshot",
+		"plugins/etcdrestore/internal/archive.ArchiveInstallOptions.readKeyFile",
 	}
 }
 
 // localWork returns the packages and declarations that only work on the machine on which they run, with all that they call.
 func localWork() []string {
 	return []string{
-		"plugins/etcdrestore/internal/commands/node", "plugins/snapshotx", "pkg/archiver", "pkg/drill.Run", "pkg/journal.List",
-		"pkg/bucket/internal/directory", "pkg/evidence.LeftInLog", "pkg/kubeadm.Node", "pkg/internal/run/noderun.OldDirs",
-		"pkg/noderestore.machine", "pkg/preflight.subject", // the workstation only lists the names of steps and checks
+		"plugins/etcdrestore/internal/node", "plugins/snapshotx", "pkg/backup/archiver", "pkg/backup/drill.Run", "pkg/host/journal.List",
+		"pkg/bucket/internal/directory", "pkg/restore/evidence.LeftInLog", "pkg/host/kubeadm.Node", "pkg/run/noderun.OldDirs",
+		"pkg/run/noderestore.machine", "pkg/run/preflight.subject", // the workstation only lists the names of steps and checks
 	}
 }
 
@@ -52,7 +52,7 @@ func TestPathsOfNodes(t *testing.T) {
 	from := map[string]string{}
 	var queue []string
 	for _, name := range slices.Sorted(maps.Keys(refs)) {
-		if strings.HasPrefix(name, "plugins/etcdrestore/internal/") && !strings.Contains(name, "/fleettest.") {
+		if strings.HasPrefix(name, "plugins/etcdrestore/internal/") || strings.HasPrefix(name, "pkg/cluster/") {
 			from[name], queue = "", append(queue, name)
 		}
 	}

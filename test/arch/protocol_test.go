@@ -9,7 +9,7 @@ import (
 func TestOneProtocol(t *testing.T) {
 	t.Parallel()
 	commandLine := regexp.MustCompile(`\[\]string\{\s*"node"[,}]`)
-	allowed := regexp.MustCompile(`/(internal/protocol/nodeapi|pkg/transport|test)/|_test\.go$`)
+	allowed := regexp.MustCompile(`/(pkg/link/nodeapi|pkg/link/transport|test)/|_test\.go$`)
 	found := false
 	eachFile(t, ".go", func(path, text string) {
 		if !commandLine.MatchString(text) {

@@ -90,8 +90,7 @@ func TestSuggested(t *testing.T) {
 		}
 	})
 	known, seen := suggested(), map[string]bool{}
-	source := regexp.MustCompile(`/(pkg/(agentpod|apiserver|controlplane|cri|journal|kubeadm|kubelet|node\w*|preflight|proof|recovery|rendezvous|staticpod|topology|transport)|` +
-		`base/(hint|nodesetup|rules|runner)|pkg/internal/run/replace|procedures/(archivers|fleet|olddata|re\w+|save|stateful)|commands/(archive|cli|cluster|node|results))/.*\w\.go$`)
+	source := regexp.MustCompile(`/(pkg/(host|diagnosis|run|link|cluster|base/(hint|nodesetup|safety))|etcdrestore/internal/(archive|cli|cluster|node|results))/.*\w\.go$`)
 	builders := strings.NewReplacer(`hint.Kubectl("`, "kubectl ", `.Kubeadm("`, ".kubeadm ", `.Crictl("`, ".crictl ", `.Program("kubeadm")+"`, ".kubeadm",
 		`.Program("kubeadm") + "`, ".kubeadm", `.Program("kubectl") + "`, ".kubectl")
 	comment := regexp.MustCompile(`(?m)^//.*|\s// .*`)

@@ -5,73 +5,50 @@ import "slices"
 // Module is the path of the module under test.
 const Module = "github.com/etcd-restore/etcd-restore"
 
-const (
-	procedures = "plugins/etcdrestore/internal/procedures"
-	commands   = "plugins/etcdrestore/internal/commands"
-	fleettest  = procedures + "/fleet/fleettest"
-)
+const commands = "plugins/etcdrestore/internal"
 
-// Levels returns the levels of docs/dev/architecture.md, the lowest first. No package imports a higher level.
-func Levels() []Level {
-	return []Level{
-		{"base", Folders{"docs", "internal/base", "pkg/jsonfield", "pkg/newfile", "pkg/shellword"}},
-		{"db", Folders{
-			"internal/db", "pkg/internal/db", "pkg/datadir", "pkg/drill", "pkg/etcdclient", "pkg/evidence", "pkg/keyspace",
-			"pkg/membership", "pkg/restore", "pkg/revision", "pkg/salvage", "pkg/schema", "pkg/snapshot",
-		}},
-		{"archive", Folders{"internal/archive", "pkg/archive", "pkg/archivepods", "pkg/archiver", "pkg/archiverstatus", "pkg/bucket"}},
-		{"kube", Folders{
-			"internal/kube", "pkg/internal/kube", "pkg/encryption", "pkg/encryptioncheck", "pkg/kubediff", "pkg/kubelog",
-			"pkg/kubeobject", "pkg/undo",
-		}},
-		{"host", Folders{
-			"internal/host", "pkg/internal/host", "pkg/apiserver", "pkg/controlplane", "pkg/cri", "pkg/journal", "pkg/kubeadm",
-			"pkg/kubelet", "pkg/staticpod", "pkg/workflow",
-		}},
-		{"run", Folders{
-			"internal/run", "pkg/internal/run", "pkg/node", "pkg/nodeprune", "pkg/noderebuild", "pkg/noderejoin",
-			"pkg/noderestore", "pkg/nodevolume", "pkg/preflight", "pkg/proof", "pkg/rendezvous", "pkg/topology",
-		}},
-		{"link", Folders{"internal/link", "pkg/agentpod", "pkg/transport"}},
-		{"protocol", Folders{"internal/protocol", "pkg/recovery"}},
-		{"procedures", Folders{procedures, "plugins/internal/savefile"}},
-		{"commands", Folders{"plugins", "cmd"}},
-		{"tests", Folders{"test", fleettest}},
+// Levels returns the folders in the order of docs/dev/architecture.md, the lowest first. A package only imports its own
+// line and those before it.
+func Levels() []Folders {
+	return []Folders{
+		{"docs", "pkg/base"},
+		{"pkg/membership", "pkg/bucket"},
+		{"pkg/storage"},
+		{"pkg/snapshot"},
+		{"pkg/etcdclient", "pkg/restore", "pkg/salvage", "pkg/archive"},
+		{"pkg/backup"},
+		{"pkg/kube"},
+		{"pkg/host"},
+		{"pkg/diagnosis"},
+		{"pkg/run"},
+		{"pkg/link"},
+		{"pkg/cluster"},
+		{"plugins"},
+		{"cmd"},
+		{"test"},
 	}
 }
 
 // Restrictions returns the imports that are forbidden regardless of the levels.
 func Restrictions() []Restriction {
 	return []Restriction{
-		{live(), Folders{"internal", "pkg", procedures + "/archivejobs"}},
+		{live(), Folders{"pkg"}},
 		{ground(), Folders{
-			"internal/base", "internal/db", "internal/run", "internal/archive/growth", "internal/archive/jobid",
-			"pkg/internal/db", "pkg/internal/host/etcdca", "pkg/internal/host/identity",
-			"pkg/internal/kube/components", "pkg/internal/kube/nested", "pkg/internal/kube/secretcopy", "pkg/internal/kube/yamledit",
-			"pkg/datadir", "pkg/encryption", "pkg/evidence", "pkg/journal", "pkg/jsonfield", "pkg/keyspace", "pkg/membership",
-			"pkg/newfile", "pkg/restore", "pkg/salvage", "pkg/schema", "pkg/shellword", "pkg/snapshot", "pkg/staticpod",
-			"pkg/workflow",
+			"pkg/base", "pkg/membership", "pkg/storage", "pkg/snapshot", "pkg/restore", "pkg/salvage", "pkg/kube/encryption",
+			"pkg/host/journal", "pkg/host/staticpod", "pkg/diagnosis/decision", "pkg/run/settings", "pkg/run/workflow",
 		}},
-		{append(ground(), Ban{"*.*/...", "revision is arithmetic: pass it plain numbers"}), Folders{"pkg/revision"}},
-		{settings(), Folders{"pkg/internal/host/nodebackup", "pkg/internal/host/unitfile", "pkg/kubeadm"}},
-		{library(), Folders{
-			"pkg/archive", "pkg/archiver", "pkg/archiverstatus", "pkg/bucket", "pkg/drill", "pkg/etcdclient",
-			"pkg/internal/db/consistency", "plugins/internal/savefile",
-		}},
-		{silent(), Folders{
-			"internal/protocol", "pkg/internal/run", "pkg/nodeprune", "pkg/noderebuild", "pkg/noderejoin", "pkg/noderestore",
-			"pkg/nodevolume", "pkg/preflight", "pkg/proof", "pkg/recovery", "pkg/rendezvous", procedures,
-		}},
+		{append(ground(), Ban{"*.*/...", "revision is arithmetic: pass it plain numbers"}), Folders{"pkg/storage/revision"}},
+		{library(), Folders{"pkg/bucket", "pkg/snapshot/savefile", "pkg/etcdclient", "pkg/archive", "pkg/backup"}},
+		{silent(), Folders{"pkg/run", "pkg/link/nodeapi", "pkg/cluster"}},
 		{tree(), Folders{"cmd/etcdctl-snapshot-x", "plugins/internal", "plugins/snapshotx"}},
 		{printing(), Folders{"plugins/etcdrestore"}},
 		{append(printing(), commandGroups()...), Folders{commands}},
-		{nil, Folders{fleettest}},
 	}
 }
 
 // commandGroups returns the bans for the four groups of commands, which only the root command imports.
 func commandGroups() []Ban {
-	const share = "move what the commands share to cli, results or a procedure"
+	const share = "move what the commands share to cli, results or pkg/cluster"
 	var bans []Ban
 	for _, group := range []string{"archive", "cluster", "node", "object"} {
 		bans = append(bans, Ban{Module + "/" + commands + "/" + group, share})
@@ -108,12 +85,6 @@ func ground() []Ban {
 		Ban{"google.golang.org/grpc/...", above},
 		Ban{"go.etcd.io/etcd/client/v3/...", above},
 	)
-}
-
-// settings returns the bans for the package that reads etcd's configuration file, and for those that import it. etcd
-// itself reads that file with sigs.k8s.io/yaml, and only kubectl-etcd_restore links these packages.
-func settings() []Ban {
-	return slices.DeleteFunc(ground(), func(b Ban) bool { return b.Import == "sigs.k8s.io/..." })
 }
 
 // tree returns the bans for command trees.

@@ -14,23 +14,23 @@ import (
 func mayReadText() map[string][]string {
 	return map[string][]string{
 		"etcd, gRPC and TLS only give a text": {
-			"internal/base/reason.Relayed", "pkg/etcdclient.explain", "pkg/etcdclient.denied", "pkg/etcdclient.disconnected", "pkg/etcdclient.speaksGRPC",
+			"pkg/base/reason.Relayed", "pkg/etcdclient.explain", "pkg/etcdclient.denied", "pkg/etcdclient.disconnected", "pkg/etcdclient.speaksGRPC",
 			"pkg/etcdclient.explainTLS", "pkg/etcdclient.withoutCluster", "pkg/etcdclient.reconfigure",
 		},
 		"Kubernetes and container runtimes only give a text": {
-			"internal/base/logerror.End",
-			"pkg/apiserver.PassWebhook", "pkg/transport/pod.reason", "pkg/transport/pod.notRun", "pkg/transport/pod.trouble", "pkg/undo.dropAddress", "pkg/undo.try",
-			"pkg/undo.explain",
+			"pkg/host/service.LogEnd",
+			"pkg/host/apiserver.PassWebhook", "pkg/link/pod.reason", "pkg/link/pod.notRun", "pkg/link/pod.trouble", "pkg/kube/undo.dropAddress", "pkg/kube/undo.try",
+			"pkg/kube/undo.explain",
 		},
 		"kubeadm, S3 servers and the YAML parser only give a text": {
-			"pkg/noderebuild.failed", "pkg/bucket/internal/s3.explainFor", "pkg/encryption.parseYAML",
+			"pkg/run/noderebuild.failed", "pkg/bucket/internal/s3.explainFor", "pkg/kube/encryption.parseYAML",
 		},
 		"they search for a value, such as a file name, and for no wording": {
-			"pkg/archive.withName", "pkg/archiver.at", "plugins/internal/command.Execute",
-			"plugins/snapshotx.String", "plugins/etcdrestore/internal/commands/node.salvageAndMove",
+			"pkg/archive.withName", "pkg/backup/archiver.at", "plugins/internal/command.Execute",
+			"plugins/snapshotx.String", "plugins/etcdrestore/internal/node.salvageAndMove",
 		},
 		"they find the parts to print: the lines error: and hint: of a log, or the command in a hint": {
-			"plugins/etcdrestore/internal/procedures/archivejobs.errorIn", "pkg/archivepods.endedError",
+			"pkg/kube/archivepods.errorIn", "pkg/kube/archivepods.endedError",
 		},
 	}
 }
@@ -60,7 +60,7 @@ func TestWording(t *testing.T) {
 				used[function] = true
 				continue
 			}
-			t.Errorf("%s/%s:%d decides by the text of an error: %s\n\tinstead: errors.Is, or a reason of internal/base/reason; "+
+			t.Errorf("%s/%s:%d decides by the text of an error: %s\n\tinstead: errors.Is, or a reason of pkg/base/reason; "+
 				"if another program only gives a text, add %s to mayReadText", name, d.File, d.Line, d.Expr, function)
 		}
 	}

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/inventory"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
-	"github.com/etcd-restore/etcd-restore/pkg/schema"
 	snapfile "github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -57,7 +57,7 @@ func prepareArchive(t *testing.T, s *scene) *archived {
 func (a *archived) removeArchivers(t *testing.T) {
 	t.Helper()
 	a.must(t, plugin, "archive", "remove", "--yes")
-	a.node.Must(t, "rm", "-rf", archiverstatus.Spool)
+	a.node.Must(t, "rm", "-rf", inventory.Spool)
 }
 
 // load copies an image like that of "make image" to the nodes, as if they had pulled it from a registry.

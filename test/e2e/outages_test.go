@@ -16,7 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
-	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/test/e2e/etcdset"
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -30,7 +30,7 @@ type outages struct {
 	server string // the flag for the API server at the other end of the link
 }
 
-// TestOutages drops the link for a short time at each request of the commands that need Kubernetes. test/link has the other
+// TestOutages drops the link for a short time at each request of the commands that need Kubernetes. test/e2e/link has the other
 // commands. Each subtest can run alone.
 func TestOutages(t *testing.T) {
 	o := &outages{scene: setUp(t, lab.Options{Inhabited: true, Release: newerRelease})}

@@ -13,7 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// TestRecoverWithSteps has the outages of three nodes for which recover needs the user. Those in etcd's data are in test/outage.
+// TestRecoverWithSteps has the outages of three nodes for which recover needs the user. Those in etcd's data are in test/e2e/outage.
 func TestRecoverWithSteps(t *testing.T) {
 	s := setUp(t, lab.Options{Nodes: 3, Systemd: true})
 	s.informer.Close() // a restore by hand lets the revision go back

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
-	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -51,14 +51,14 @@ type fixtures struct {
 	shop, unchanged   string // archives; the newest state of unchanged is a base, to which nothing is added
 	aged              string // an archive with an outdated base
 	encryption        string // the EncryptionConfiguration of shop
-	released          string // the testdata of test/released
+	released          string // the testdata of test/compat
 	node              string // the root directory of a node with that etcd, after restoredBy
 	readKey, writeKey string // the content of the key files of an archive
 	upload            string // program, compressed for node receive
 }
 
 const (
-	restoredBy = "20261220T081328Z-alynv4" // a complete run in the testdata of test/released
+	restoredBy = "20261220T081328Z-alynv4" // a complete run in the testdata of test/compat
 	program    = "the program"             // the content of the running program, as a command on the node sees it
 	kubeconfig = `{apiVersion: v1, kind: Config, current-context: prod, contexts: [{name: prod, context: {cluster: k}}],
 clusters: [{name: k, cluster: {server: 'https://127.0.0.1:1', certificate-authority-data: YWJj}}]}`
@@ -210,7 +210,7 @@ func newFixtures(t *testing.T) (f fixtures) {
 	key, err := archive.NewKey()
 	kit.Must(t, err)
 	f.readKey, f.writeKey = key.ReadingText(), key.WritingText()
-	f.released, err = filepath.Abs("../released/testdata")
+	f.released, err = filepath.Abs("../compat/testdata")
 	kit.Must(t, err, transport.Compress(&upload, strings.NewReader(program)), os.WriteFile(f.encryption, []byte(archivetest.EncryptionConfig()), 0o600))
 	f.upload, f.node = upload.String(), f.restoredNode(t, c)
 	return f

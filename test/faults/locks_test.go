@@ -22,7 +22,7 @@ func noLocks() syscalls.Fault {
 func TestRunsWithoutLocks(t *testing.T) {
 	t.Parallel()
 	runs := filepath.Join(t.TempDir(), "runs")
-	kit.Must(t, os.CopyFS(runs, os.DirFS("../released/testdata/runs")))
+	kit.Must(t, os.CopyFS(runs, os.DirFS("../compat/testdata/runs")))
 	args, f := []string{kubectl, "node", "runs", "--state-dir", runs, "-o", "json"}, noLocks()
 	want, got := run(t, t.TempDir(), args, nil), run(t, t.TempDir(), args, &f)
 	if want.code != 0 || got.output != want.output {

@@ -59,8 +59,8 @@ func exceptions() map[string]exception {
 	add(kubelet, "test/e2e TestLayoutsStacked", "kubectl node plan", "kubectl node check", "kubectl node rollback", "kubectl node rejoin", "kubectl node rebuild",
 		"kubectl node invite", "kubectl node join")
 	add(kubelet, "test/e2e TestTopologies", "kubectl node agent-pod leave")
-	add("it answers a workstation with the code of verify, node save and node receive", "plugins/etcdrestore/internal/commands/cluster TestSnapshotOnNode", "kubectl node snapshot")
-	add("it only runs in a work pod", "pkg/nodevolume TestInterrupted", "kubectl node idle", "kubectl node volume")
+	add("it answers a workstation with the code of verify, node save and node receive", "plugins/etcdrestore/internal/cluster TestSnapshotOnNode", "kubectl node snapshot")
+	add("it only runs in a work pod", "pkg/run/nodevolume TestInterrupted", "kubectl node idle", "kubectl node volume")
 	add("its work continues in another process, which systemd may start", "test/e2e TestSystemd", "kubectl node leave")
 	return all
 }

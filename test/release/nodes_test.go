@@ -10,7 +10,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/internal/link/nodeprogram"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeprogram"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"

@@ -20,4 +20,4 @@ runs:
           ~/.cache/staticcheck
           ~/.cache/etcd-restore/etcd
           ~/.cache/etcd-restore/lab
-        key: ${{ inputs.cache }}-${{ hashFiles('**/go.mod', 'test/goflags', 'test/lab/lib/*', 'test/servers/azurite/*') }}
+        key: ${{ inputs.cache }}-${{ hashFiles('**/go.mod', 'test/goflags', 'test/lab/lib/*', 'test/support/servers/azurite/*') }}

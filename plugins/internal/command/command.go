@@ -1,5 +1,3 @@
-// Package command contains the code that the commands of both plugins share on top of cobra: for usage
-// errors and the layout of help texts.
 package command
 
 import (

@@ -64,5 +64,5 @@ func usages(all *pflag.FlagSet, selected func(name string) bool) string {
 	return some.FlagUsagesWrapped(columns)
 }
 
-// columns is the width of help texts.
+// columns is the width of help texts and pages. Commands are never broken, so they can be wider.
 const columns = 80

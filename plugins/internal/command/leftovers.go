@@ -8,8 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/leftovers"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -20,7 +19,7 @@ func sweepLeftovers(cmd *cobra.Command) {
 		return
 	}
 	for _, dir := range placesOf(cmd) {
-		for _, l := range leftovers.Sweep(dir) {
+		for _, l := range SweepLeftovers(dir) {
 			owner := "a command that did not finish"
 			if !l.Dead {
 				owner = "another command, which may still run"

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/manual"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -26,7 +25,7 @@ func addTopics(help *cobra.Command) {
 		}
 
 		all, directive := completeCommands(cmd, args, typed)
-		for _, t := range manual.Topics() {
+		for _, t := range topics() {
 			if len(args) == 0 && strings.HasPrefix(t.Name(), typed) {
 				all = append(all, cobra.CompletionWithDesc(t.Name(), t.Title()))
 			}
@@ -51,7 +50,7 @@ func runHelp(help *cobra.Command, args []string) error {
 		return unknown(found, rest[0])
 	}
 
-	topic, exists := manual.Find(rest[0])
+	topic, exists := findTopic(rest[0])
 	if !exists {
 		return unknownTopic(root, rest[0])
 	}
@@ -70,7 +69,7 @@ func unknownTopic(root *cobra.Command, typed string) error {
 			names = append(names, cmd.Name())
 		}
 	}
-	for _, t := range manual.Topics() {
+	for _, t := range topics() {
 		names = append(names, t.Name())
 	}
 
@@ -83,17 +82,17 @@ func unknownTopic(root *cobra.Command, typed string) error {
 
 // topicList returns the sections of the help with the names of all topics.
 func topicList() string {
-	list := func(selected func(manual.Topic) bool) string {
+	list := func(selected func(Topic) bool) string {
 		var names []string
-		for _, t := range manual.Topics() {
+		for _, t := range topics() {
 			if selected(t) {
 				names = append(names, t.Name())
 			}
 		}
 		return "  " + strings.Join(output.Wrap(strings.Join(names, ", "), columns-2), "\n  ")
 	}
-	return titled(`Help topics for an outage ("help runbooks" describes them):`, list(manual.Topic.IsRunbook)) +
-		titled(`Other help topics ("help manual" describes them):`, list(func(t manual.Topic) bool { return !t.IsRunbook() }))
+	return titled(`Help topics for an outage ("help runbooks" describes them):`, list(Topic.IsRunbook)) +
+		titled(`Other help topics ("help manual" describes them):`, list(func(t Topic) bool { return !t.IsRunbook() }))
 }
 
 // seeManual returns the line of a help page that leads to the manual, or "" if no topic is about the command.
@@ -106,7 +105,7 @@ func seeManual(cmd *cobra.Command) string {
 		return ""
 	}
 	for _, name := range slices.Concat([]string{cmd.Name()}, cmd.Aliases) {
-		if topic, exists := manual.Find(name); exists {
+		if topic, exists := findTopic(name); exists {
 			return fmt.Sprintf("\nUse \"%s help %s\" for a guide.\n", program, topic.Name())
 		}
 	}

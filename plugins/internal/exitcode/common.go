@@ -1,15 +1,15 @@
 package exitcode
 
 import (
-	"github.com/etcd-restore/etcd-restore/pkg/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
-	"github.com/etcd-restore/etcd-restore/pkg/keyspace"
-	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
-	"github.com/etcd-restore/etcd-restore/pkg/revision"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/savefile"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/savefile"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 )
 
 // Common returns the codes for errors about etcd and its files, which are the same in both plugins.
@@ -17,7 +17,7 @@ func Common() Table {
 	return Table{
 		{Is: savefile.ErrKept, Code: NeedsPerson}, // precedes its cause
 
-		{Is: newfile.ErrTarget, Code: BadUsage},
+		{Is: durable.ErrTarget, Code: BadUsage},
 		{Is: salvage.ErrConfig, Code: BadUsage},
 		{Is: keyspace.ErrCompacted, Code: BadUsage},
 		{Is: keyspace.ErrFuture, Code: BadUsage},
@@ -35,8 +35,8 @@ func Common() Table {
 		{Is: datadir.ErrCorrupt, Code: Integrity},
 		{Is: datadir.ErrIncomplete, Code: Integrity},
 
-		{Is: newfile.ErrExists, Code: Refused},
-		{Is: newfile.ErrNoSpace, Code: Refused},
+		{Is: durable.ErrExists, Code: Refused},
+		{Is: durable.ErrNoSpace, Code: Refused},
 		{Is: etcdclient.ErrLearner, Code: Refused},
 		{Is: etcdclient.ErrDifferentClusters, Code: Refused},
 		{Is: restore.ErrTarget, Code: Refused},

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 )
 
 // Code is the exit status of a process.

@@ -10,9 +10,8 @@ import (
 	"syscall"
 	"unicode/utf8"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/reason"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 )
 
 // WithHint adds a hint to an error: the next step for the user. It is printed on its own line. Errors of
@@ -33,7 +32,7 @@ func HintOf(err error) string {
 
 // Error prints err and its hint for the user, wrapped at the width of the terminal.
 func Error(w io.Writer, err error) {
-	width := iostreams.Width(w, math.MaxInt)
+	width := Width(w, math.MaxInt)
 	fmt.Fprintln(w, fold("error: "+cleanLines(err.Error()), width))
 	if next := HintOf(err); next != "" {
 		fmt.Fprintln(w, fold("hint: "+cleanLines(next), width))

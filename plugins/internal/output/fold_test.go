@@ -1,8 +1,6 @@
 package output
 
-import (
-	"testing"
-)
+import "testing"
 
 func TestFold(t *testing.T) {
 	t.Parallel()

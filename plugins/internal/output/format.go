@@ -1,5 +1,3 @@
-// Package output prints results in the four formats of etcdctl's --write-out, and errors with their hints.
-// It removes control characters from everything that it prints.
 package output
 
 import (
@@ -13,8 +11,6 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/olekukonko/tablewriter"
 	"github.com/olekukonko/tablewriter/tw"
-
-	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
 )
 
 // Format is a format of etcdctl's --write-out. It can be used as the value of a flag.
@@ -79,7 +75,7 @@ func (r Result) Print(w io.Writer, format Format) error {
 		return WriteJSON(w, r.JSON)
 	}
 	Publish(w, r.JSON)
-	w = iostreams.Words(w)
+	w = Words(w)
 	switch format {
 	case Fields:
 		return r.printFields(w)

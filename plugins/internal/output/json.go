@@ -3,18 +3,16 @@ package output
 import (
 	"encoding/json"
 	"io"
-
-	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
 )
 
 // Marshal returns the JSON of a value for a stream, without secrets in its free text. The caller writes it to
-// [iostreams.Data], because the mask for text would also change names, paths and URLs.
+// [Data], because the mask for text would also change names, paths and URLs.
 func Marshal(w io.Writer, value any) ([]byte, error) {
 	text, err := json.Marshal(value)
 	if err != nil {
 		return nil, err
 	}
-	return iostreams.MaskOf(w).HideInJSON(text), nil
+	return MaskOf(w).HideInJSON(text), nil
 }
 
 // WriteJSON prints a value as one line of JSON, without secrets in its free text.
@@ -23,10 +21,10 @@ func WriteJSON(w io.Writer, value any) error {
 	if err != nil {
 		return err
 	}
-	_, err = iostreams.Data(w).Write(append(CleanJSON(text), '\n'))
+	_, err = Data(w).Write(append(CleanJSON(text), '\n'))
 	return err
 }
 
 // Publish declares that the names, paths and URLs in the JSON of values are not secret. They then stay exact in all
 // text on the streams of w, such as commands for the user.
-func Publish(w io.Writer, values ...any) { iostreams.MaskOf(w).Publish(values) }
+func Publish(w io.Writer, values ...any) { MaskOf(w).Publish(values) }

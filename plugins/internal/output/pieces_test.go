@@ -14,8 +14,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
@@ -84,7 +84,7 @@ func suggestedCommands(t *testing.T) (commands []string) {
 	behindColon := regexp.MustCompile(`[:;] ([a-z][a-z-]+) ([^ ;]+)[^;]*`)
 	prose := regexp.MustCompile(`^(diff|node|write|kubeadm (says|knows|does|reports))\b`)
 	known := strings.Fields("aws chronyc crictl etcdctl etcdctl-snapshot-x kubeadm kubectl systemctl")
-	for _, pattern := range strings.Fields("../../../pkg/*/*.go ../../../pkg/*/*/*.go ../../../pkg/*/*/*/*.go ../../../internal/*/*.go ../../*/*.go ../../*/*/*.go ../../*/*/*/*.go") {
+	for _, pattern := range strings.Fields("../../../pkg/*/*.go ../../../pkg/*/*/*.go ../../../pkg/*/*/*/*.go ../../*/*.go ../../*/*/*.go ../../*/*/*/*.go") {
 		files, err := filepath.Glob(pattern)
 		kit.Must(t, err)
 		for _, file := range files {

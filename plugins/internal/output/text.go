@@ -8,7 +8,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"github.com/etcd-restore/etcd-restore/pkg/shellword"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 )
 
 // Clean makes a string from another source, such as the name of a member or a message from a server, safe
@@ -54,7 +54,7 @@ func escape(text []byte, last rune) []byte {
 }
 
 // Quote quotes s so that a shell takes it as one word.
-func Quote(s string) string { return shellword.Quote(s) }
+func Quote(s string) string { return notation.ShellWord(s) }
 
 // Count formats a number of things: "1 node", "2 nodes".
 func Count(n int, thing string) string {

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // size is the number of consecutive characters that identify a secret. Shorter parts can occur in any text. Parts of
@@ -37,10 +37,10 @@ type Mask struct {
 }
 
 // Guard returns a mask, and streams that hide the secrets that the mask learns later. Data that is written
-// to Out is not changed: see [iostreams.Words].
-func Guard(streams iostreams.Streams) (*Mask, iostreams.Streams) {
+// to Out is not changed: see [output.Words].
+func Guard(streams output.Streams) (*Mask, output.Streams) {
 	m := &Mask{pieces: map[string]struct{}{}, public: map[string]struct{}{}}
-	return m, iostreams.Masked(streams, m)
+	return m, output.Masked(streams, m)
 }
 
 // Learn adds the secrets in a command line and in the environment.

@@ -11,10 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/plugins/internal/iostreams"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/secret"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/secret/secrettest"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/secrettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
@@ -37,7 +36,7 @@ func TestHide(t *testing.T) {
 		"!$%&/()=?*+~#", "hunter2", "A\\nB\\nCDEFGHIJ",
 	} {
 		var out, stderr bytes.Buffer
-		mask, streams := secret.Guard(iostreams.Streams{Out: &out, ErrOut: &stderr})
+		mask, streams := secret.Guard(output.Streams{Out: &out, ErrOut: &stderr})
 		mask.Learn(tree(), []string{"--password", hidden})
 		inJSON := func(s string) string {
 			text, err := json.Marshal(map[string]string{"message": s})
@@ -65,7 +64,7 @@ func TestHide(t *testing.T) {
 		if out.String() != hidden {
 			t.Errorf("data was changed: %s", out.String())
 		}
-		fmt.Fprint(iostreams.Words(streams.Out), hidden)
+		fmt.Fprint(output.Words(streams.Out), hidden)
 		if secrettest.Tells(strings.TrimPrefix(out.String(), hidden), hidden) {
 			t.Errorf("a result contains the secret: %s", out.String())
 		}
@@ -82,7 +81,7 @@ func TestOddArguments(t *testing.T) {
 	}
 	for _, arg := range args {
 		var stderr bytes.Buffer
-		mask, streams := secret.Guard(iostreams.Streams{Out: io.Discard, ErrOut: &stderr})
+		mask, streams := secret.Guard(output.Streams{Out: io.Discard, ErrOut: &stderr})
 		mask.Learn(tree(), []string{"--password", hidden, arg})
 		fmt.Fprint(streams.ErrOut, hidden)
 		if secrettest.Tells(stderr.String(), hidden) {
@@ -123,7 +122,7 @@ func TestIn(t *testing.T) {
 func TestManual(t *testing.T) {
 	t.Parallel()
 	var stderr bytes.Buffer
-	mask, streams := secret.Guard(iostreams.Streams{Out: &stderr, ErrOut: &stderr})
+	mask, streams := secret.Guard(output.Streams{Out: &stderr, ErrOut: &stderr})
 	mask.Learn(tree(), []string{"--password", "kubernetes", "--key", "clients:\n- certificates: Zm9vYmFyYmF6"})
 	fmt.Fprint(streams.ErrOut, "Certificates in /etc/kubernetes are Zm9vYmFyYmF6")
 	if got := stderr.String(); got != "Certificates in /etc/kubernetes are ***" {
@@ -138,7 +137,7 @@ func TestPlaces(t *testing.T) {
 	for _, hidden := range []string{"prod1", "eu-west-1", "tested-with-care", "a/tested/secret"} {
 		for _, given := range []string{"s3://" + hidden, "s3://backups/" + hidden + "/x", "/srv/" + hidden + "/snap.db", "--name=/srv/" + hidden + "/my snap.db", "s3://minioadmin-backups/prod"} {
 			var stderr bytes.Buffer
-			mask, streams := secret.Guard(iostreams.Streams{Out: &stderr, ErrOut: &stderr})
+			mask, streams := secret.Guard(output.Streams{Out: &stderr, ErrOut: &stderr})
 			mask.Learn(tree(), []string{given, "--password", hidden, "/"})
 			place := strings.TrimPrefix(given, "--name=")
 			command := "tool status '" + place + "'; tool status s3://minioadmin/etcd " + place + "@rev:5\n"
@@ -159,7 +158,7 @@ func TestPlaces(t *testing.T) {
 func TestLoginInURL(t *testing.T) {
 	t.Parallel()
 	var stderr bytes.Buffer
-	mask, streams := secret.Guard(iostreams.Streams{Out: &stderr, ErrOut: &stderr})
+	mask, streams := secret.Guard(output.Streams{Out: &stderr, ErrOut: &stderr})
 	mask.Learn(tree(), []string{"s3://id:tested-with-care@backups/prod"})
 	fmt.Fprint(streams.ErrOut, "s3://id:tested-with-care@backups/prod is no bucket")
 	if secrettest.Tells(stderr.String(), "tested-with-care") {
@@ -168,11 +167,11 @@ func TestLoginInURL(t *testing.T) {
 }
 
 // guarded returns streams that know a password, and write to one buffer.
-func guarded(password string, line ...string) (iostreams.Streams, *bytes.Buffer) {
+func guarded(password string, line ...string) (output.Streams, *bytes.Buffer) {
 	var out bytes.Buffer
-	mask, streams := secret.Guard(iostreams.Streams{Out: &out, ErrOut: &out})
+	mask, streams := secret.Guard(output.Streams{Out: &out, ErrOut: &out})
 	mask.Learn(tree(), append(line, "--password", password))
-	streams.ErrOut = iostreams.Filter(streams.ErrOut, bytes.Clone) // the programs have another filter, too
+	streams.ErrOut = output.Filter(streams.ErrOut, bytes.Clone) // the programs have another filter, too
 	return streams, &out
 }
 

@@ -9,7 +9,7 @@
 // LINE is a line number, or an event and the beginning of a step's name, such as intent:stage/ for the
 // first step of that phase.
 //
-// A program that writes a journal with pkg/journal writes a line, calls fsync, and only then executes what
+// A program that writes a journal with pkg/host/journal writes a line, calls fsync, and only then executes what
 // the line announces. A seccomp filter makes the kernel notify stopat before every fsync, while the program
 // waits in that call. So there is no race, and the program needs no changes for the test. If the call is
 // for a journal.jsonl that has reached the line, stopat kills the program. Otherwise the call continues.

@@ -65,9 +65,9 @@ build_own() {
 
 # build_etcd MINOR prints the folder of etcd, etcdctl and etcdutl.
 build_etcd() {
-	[[ -d $here/../servers/v$1 ]] || die "no etcd $1: it is one of 3.5, 3.6, 3.7"
+	[[ -d $here/../support/servers/v$1 ]] || die "no etcd $1: it is one of 3.5, 3.6, 3.7"
 	local line
-	line=$(go_in "$here" run ../servers "$1") || die "building etcd $1 failed"
+	line=$(go_in "$here" run ../support/servers "$1") || die "building etcd $1 failed"
 	echo "${line#*: }"
 }
 

@@ -8,7 +8,7 @@ cache=${ETCD_RESTORE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/etcd-restore}/lab
 # below /var/lib, /var/log, /etc, /root, /opt, /run or /tmp: a node has its own.
 lab=${LAB:-/var/tmp/etcd-restore-lab${LAB_NUMBER:+-$LAB_NUMBER}}
 
-# Of a minor version, the lab uses the patch that is pinned in kubernetes or in ../servers.
+# Of a minor version, the lab uses the patch that is pinned in kubernetes or in ../support/servers.
 # Without ETCD, it is the etcd that kubeadm installs. A cluster keeps what it was made with.
 newest=1.37
 release=${KUBERNETES:-$(cat "$lab/release" 2>/dev/null || echo $newest)}
@@ -72,9 +72,9 @@ settle_versions() {
 	kubernetes=v${release#v}
 	[[ ${BASH_REMATCH[2]} ]] || kubernetes=$(pinned k8s.io/kubernetes "$kubernetes_module")
 	etcd_minor=${etcd_minor:-$(cat "$kubernetes_module/etcd")}
-	[[ -d $here/../servers/v$etcd_minor ]] || die "no etcd $etcd_minor: ETCD is one of 3.5, 3.6, 3.7"
+	[[ -d $here/../support/servers/v$etcd_minor ]] || die "no etcd $etcd_minor: ETCD is one of 3.5, 3.6, 3.7"
 	containerd=$(pinned github.com/containerd/containerd/v2 "$here/containerd")
-	etcd=$(pinned go.etcd.io/etcd/server/v3 "$here/../servers/v$etcd_minor")
+	etcd=$(pinned go.etcd.io/etcd/server/v3 "$here/../support/servers/v$etcd_minor")
 	crictl=$(pinned sigs.k8s.io/cri-tools "$here/crictl")
 	kubernetes_bin=$cache/kubernetes-$kubernetes
 	containerd_bin=$cache/containerd-$containerd

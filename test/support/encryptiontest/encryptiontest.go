@@ -1,5 +1,5 @@
 // Package encryptiontest encrypts values as an API server does, for tests of what reads
-// them. It is written from the same sources as pkg/encryption and shares no code with it.
+// them. It is written from the same sources as pkg/kube/encryption and shares no code with it.
 // Nothing is random: a wrong key of aescbc opens one value in 256, the same in each run.
 package encryptiontest
 

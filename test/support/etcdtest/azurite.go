@@ -36,7 +36,7 @@ func azuriteDir(ctx context.Context) (dir, pins string, err error) {
 	if err != nil {
 		return "", "", err
 	}
-	pins = filepath.Join(root, "test", "servers", "azurite")
+	pins = filepath.Join(root, "test", "support", "servers", "azurite")
 	sum := sha256.New()
 	for _, name := range azuriteFiles {
 		text, err := os.ReadFile(filepath.Join(pins, name))

@@ -77,14 +77,14 @@ func Build(ctx context.Context, v Version) (dir string, err error) {
 	return build(ctx, "v"+string(v), "go.etcd.io/etcd/server/v3")
 }
 
-// build builds the programs of a module in test/servers if they are not in the cache, and returns their directory,
+// build builds the programs of a module in test/support/servers if they are not in the cache, and returns their directory,
 // which is named after the version of the module that it requires. The directory is complete as soon as it exists.
 func build(ctx context.Context, name, requires string) (dir string, err error) {
 	root, err := moduleRoot(ctx)
 	if err != nil {
 		return "", err
 	}
-	module := filepath.Join(root, "test", "servers", name)
+	module := filepath.Join(root, "test", "support", "servers", name)
 	full, err := pinned(module, requires)
 	if err != nil {
 		return "", err
@@ -115,9 +115,9 @@ func build(ctx context.Context, name, requires string) (dir string, err error) {
 	return dir, os.Rename(partial, dir)
 }
 
-// compile builds the programs of a module in test/servers into dir.
+// compile builds the programs of a module in test/support/servers into dir.
 func compile(ctx context.Context, module, dir string) error {
-	flags, err := os.ReadFile(filepath.Join(module, "..", "..", "goflags"))
+	flags, err := os.ReadFile(filepath.Join(module, "..", "..", "..", "goflags"))
 	if err != nil {
 		return err
 	}
@@ -142,12 +142,12 @@ func moduleRoot(ctx context.Context) (string, error) {
 	}
 	gomod := strings.TrimSpace(string(out))
 	if gomod == os.DevNull {
-		return "", errors.New("run it inside the repository: the etcd versions are pinned in test/servers")
+		return "", errors.New("run it inside the repository: the etcd versions are pinned in test/support/servers")
 	}
 	return filepath.Dir(gomod), nil
 }
 
-// pinned returns the version of a module that a go.mod in test/servers requires. Since these files are tidy, this
+// pinned returns the version of a module that a go.mod in test/support/servers requires. Since these files are tidy, this
 // version is the one that is built.
 func pinned(module, requires string) (string, error) {
 	gomod, err := os.ReadFile(filepath.Join(module, "go.mod"))

@@ -21,6 +21,6 @@
 //
 // [S3] is a real S3 server, for archives.
 //
-// etcd 3.5 to 3.7 are built once from etcd's modules, whose versions are pinned in test/servers, into a cache outside the
+// etcd 3.5 to 3.7 are built once from etcd's modules, whose versions are pinned in test/support/servers, into a cache outside the
 // repository. etcd 3.4 cannot be built as a module. Tests use Debian's package, if it is installed.
 package etcdtest

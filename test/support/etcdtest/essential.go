@@ -10,10 +10,10 @@ import (
 // essential contains, by package, the tests that use etcd 3.7 in a short run, too. They save, restore, salvage and
 // archive, also on the PVCs of a StatefulSet. "make test" only has time for a few.
 var essential = map[string][]string{
-	"pkg/archiver":   {"TestEveryMomentHasTheHashOfTheServer"},
-	"pkg/drill":      {"TestDrill"},
-	"pkg/nodevolume": {"TestRestore", "TestCopy"},
-	"plugins/etcdrestore/internal/procedures/setrestore": {"TestStatefulSetRefusals", "TestRollbackAfterFailure"},
+	"pkg/backup/archiver":    {"TestEveryMomentHasTheHashOfTheServer"},
+	"pkg/backup/drill":       {"TestDrill"},
+	"pkg/run/nodevolume":     {"TestRestore", "TestCopy"},
+	"pkg/cluster/setrestore": {"TestStatefulSetRefusals", "TestRollbackAfterFailure"},
 	"test/integration": {
 		"TestGoesOnAsBefore", "TestCompact", "TestCopiedDatabase", "TestRevisionProof",
 		"TestRunbookQuorumLost", "TestRunbookAllMembersDead", "TestRunbookNothingBackedUp",

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/controlplane"
-	"github.com/etcd-restore/etcd-restore/pkg/cri"
+	"github.com/etcd-restore/etcd-restore/pkg/host/controlplane"
+	"github.com/etcd-restore/etcd-restore/pkg/host/cri"
 )
 
 // Kubelet is a fake node with a kubelet and a container runtime. The kubelet creates pods from the manifests

@@ -15,7 +15,7 @@ type Case struct {
 // Cases are the cases of a test, by their names.
 type Cases map[string]Case
 
-// OnHosts returns the cases of TestLink in test/link.
+// OnHosts returns the cases of TestLink in test/e2e/link.
 func OnHosts() Cases {
 	type r = map[string]string
 	return Cases{

@@ -1,5 +1,5 @@
 // Package need skips a test if this machine lacks something that the test needs. No other code skips tests, so that
-// the same need always has the same reason, and test/cmd/tally can count the tests for each.
+// the same need always has the same reason, and test/tools/tally can count the tests for each.
 package need
 
 import (

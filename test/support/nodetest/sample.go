@@ -16,7 +16,7 @@ import (
 func Sample(t testing.TB, dir, manifest string, change ...string) string {
 	t.Helper()
 	need.Linux(t)
-	text, err := os.ReadFile(filepath.Join(root(t), "pkg/staticpod/testdata", manifest))
+	text, err := os.ReadFile(filepath.Join(root(t), "pkg/host/staticpod/testdata", manifest))
 	kit.Must(t, err)
 	for i := 0; i < len(change); i += 2 {
 		if !strings.Contains(string(text), change[i]) {

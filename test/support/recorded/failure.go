@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/pkg/shellword"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
@@ -37,7 +37,7 @@ func (f failure) flags() []string {
 func (f failure) script(pkg string) string {
 	words := slices.Concat([]string{"env"}, f.Env, []string{"go", "test", "-count=1", "-timeout=1h", pkg}, f.flags())
 	for i, word := range words {
-		words[i] = shellword.Quote(word)
+		words[i] = notation.ShellWord(word)
 	}
 	return `#!/bin/sh
 # Run this script in the root of the repository.
@@ -73,7 +73,7 @@ func saveFailure(t *testing.T, recording []byte) {
 	}
 	script := filepath.Join(dir, "repeat.sh")
 	kit.Must(t, os.WriteFile(script, []byte(f.script(strings.TrimSuffix(build.Path, ".test"))), 0o644))
-	t.Logf("the case is saved; to repeat it: sh %s", shellword.Quote(script))
+	t.Logf("the case is saved; to repeat it: sh %s", notation.ShellWord(script))
 }
 
 // RepeatFailures runs the saved failures in testdata/failures. Each gets its own process, because it has its own seed.

@@ -8,15 +8,16 @@ import (
 	"testing"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// Require fails the test unless text is as the schema called name says. It is for
-// packages two folders below the root.
+// Require fails the test unless text is as the schema called name says.
 func Require(t testing.TB, name, text string) {
 	t.Helper()
 	c := jsonschema.NewCompiler()
 	c.AssertFormat()
-	s, err := c.Compile(filepath.Join("..", "..", "docs", "schemas", name+".json"))
+	s, err := c.Compile(filepath.Join(kit.Root(t), "docs", "schemas", name+".json"))
 	if err != nil {
 		t.Fatal(err)
 	}

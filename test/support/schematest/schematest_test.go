@@ -15,7 +15,6 @@ func (r *recorder) Errorf(format string, args ...any) { r.said = fmt.Sprintf(for
 
 // What differs from its schema is found.
 func TestRequire(t *testing.T) {
-	t.Chdir("..") // two folders below the root
 	for name, tc := range map[string]struct {
 		text string
 		good bool

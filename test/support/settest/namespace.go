@@ -26,8 +26,8 @@ import (
 	"k8s.io/klog/v2"
 	"k8s.io/streaming/pkg/httpstream/wsstream"
 
-	"github.com/etcd-restore/etcd-restore/internal/host/podmember"
-	"github.com/etcd-restore/etcd-restore/pkg/transport"
+	"github.com/etcd-restore/etcd-restore/pkg/host/node"
+	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
@@ -51,7 +51,7 @@ type Namespace struct {
 }
 
 // InWorkPod reports whether this process is a command in a work pod. Then TestMain has to run the plugin.
-func InWorkPod() bool { return os.Getenv(podmember.VarPod) != "" }
+func InWorkPod() bool { return os.Getenv(node.VarPod) != "" }
 
 // Serve gives the members their names and their claims in dir, and starts the API server. It starts no member.
 func (n *Namespace) Serve(t *testing.T, dir string, etcd *etcdtest.Cluster) {

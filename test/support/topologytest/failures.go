@@ -3,25 +3,25 @@ package topologytest
 import (
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/nodesetup"
-	"github.com/etcd-restore/etcd-restore/internal/run/failure"
-	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 )
 
 // failures returns the fates of a member with intact data, for which its node knows why etcd does not run.
 func failures() map[string]func(*topology.Report) {
 	const pki = "/etc/kubernetes/pki/etcd/"
-	restarting := failure.Unit{Name: "kubelet.service", State: "activating (auto-restart)", Restarts: 9, Restarting: true}
-	masked := failure.Unit{Name: "kubelet.service", State: "inactive (dead)", Masked: true}
+	restarting := node.FailedUnit{Name: "kubelet.service", State: "activating (auto-restart)", Restarts: 9, Restarting: true}
+	masked := node.FailedUnit{Name: "kubelet.service", State: "inactive (dead)", Masked: true}
 
-	crashed := func(logged string, facts failure.Facts) func(*topology.Report) {
+	crashed := func(logged string, facts node.Failure) func(*topology.Report) {
 		return func(r *topology.Report) {
 			crash(r, logged)
 			facts.EtcdErrors = []string{logged}
 			r.Failure = &facts
 		}
 	}
-	withoutKubelet := func(facts failure.Facts) func(*topology.Report) {
+	withoutKubelet := func(facts node.Failure) func(*topology.Report) {
 		return func(r *topology.Report) {
 			Stopped(r, 4, 900)
 			NoKubelet(r)
@@ -31,7 +31,7 @@ func failures() map[string]func(*topology.Report) {
 			r.Failure = &facts
 		}
 	}
-	unmade := func(facts failure.Facts) func(*topology.Report) {
+	unmade := func(facts node.Failure) func(*topology.Report) {
 		return func(r *topology.Report) {
 			Stopped(r, 4, 900)
 			r.Manifests.Components[0].Container = nil
@@ -41,23 +41,23 @@ func failures() map[string]func(*topology.Report) {
 	}
 
 	return map[string]func(*topology.Report){
-		"out of memory":      crashed("", failure.Facts{OutOfMemory: true, MemoryLimit: "48Mi"}),
-		"short of memory":    crashed("", failure.Facts{OutOfMemory: true}),
-		"with an older etcd": crashed(`version "3.7.0" is not supported`, failure.Facts{ImageVersion: "3.6.4", DataVersion: "3.7"}),
-		"beside nginx":       crashed("bind: address already in use", failure.Facts{PortHolders: []string{"nginx (PID 7) listens on :2380"}}),
-		"without peer.key":   crashed("open "+pki+"peer.key: no such file", failure.Facts{Missing: []string{pki + "peer.key"}}),
-		"without ca.crt":     crashed("open "+pki+"ca.crt: no such file", failure.Facts{Missing: []string{pki + "ca.crt"}}),
-		"panics":             crashed("panic: runtime error: index out of range", failure.Facts{}),
+		"out of memory":      crashed("", node.Failure{OutOfMemory: true, MemoryLimit: "48Mi"}),
+		"short of memory":    crashed("", node.Failure{OutOfMemory: true}),
+		"with an older etcd": crashed(`version "3.7.0" is not supported`, node.Failure{ImageVersion: "3.6.4", DataVersion: "3.7"}),
+		"beside nginx":       crashed("bind: address already in use", node.Failure{PortHolders: []string{"nginx (PID 7) listens on :2380"}}),
+		"without peer.key":   crashed("open "+pki+"peer.key: no such file", node.Failure{Missing: []string{pki + "peer.key"}}),
+		"without ca.crt":     crashed("open "+pki+"ca.crt: no such file", node.Failure{Missing: []string{pki + "ca.crt"}}),
+		"panics":             crashed("panic: runtime error: index out of range", node.Failure{}),
 
-		"with a crashing kubelet":             withoutKubelet(failure.Facts{Kubelet: &restarting}),
-		"with a kubelet that has failed once": withoutKubelet(failure.Facts{Kubelet: &failure.Unit{State: restarting.State, Restarts: 1, Restarting: true}}),
-		"with a disabled kubelet":             withoutKubelet(failure.Facts{Kubelet: &failure.Unit{State: masked.State, Disabled: true}}),
-		"with a masked kubelet":               withoutKubelet(failure.Facts{Kubelet: &masked}),
-		"with a crashing runtime and kubelet": withoutKubelet(failure.Facts{Kubelet: &restarting, Runtime: &restarting}),
-		"with a stopped runtime and kubelet":  withoutKubelet(failure.Facts{Kubelet: &restarting, Runtime: &failure.Unit{State: "inactive (dead)"}}),
+		"with a crashing kubelet":             withoutKubelet(node.Failure{Kubelet: &restarting}),
+		"with a kubelet that has failed once": withoutKubelet(node.Failure{Kubelet: &node.FailedUnit{State: restarting.State, Restarts: 1, Restarting: true}}),
+		"with a disabled kubelet":             withoutKubelet(node.Failure{Kubelet: &node.FailedUnit{State: masked.State, Disabled: true}}),
+		"with a masked kubelet":               withoutKubelet(node.Failure{Kubelet: &masked}),
+		"with a crashing runtime and kubelet": withoutKubelet(node.Failure{Kubelet: &restarting, Runtime: &restarting}),
+		"with a stopped runtime and kubelet":  withoutKubelet(node.Failure{Kubelet: &restarting, Runtime: &node.FailedUnit{State: "inactive (dead)"}}),
 
-		"with a kubelet that cannot pull": unmade(failure.Facts{MissingImage: "etcd:3.7.99", KubeletErrors: []string{"ErrImagePull"}}),
-		"with a kubelet that complains":   unmade(failure.Facts{KubeletErrors: []string{"failed to create sandbox"}}),
+		"with a kubelet that cannot pull": unmade(node.Failure{MissingImage: "etcd:3.7.99", KubeletErrors: []string{"ErrImagePull"}}),
+		"with a kubelet that complains":   unmade(node.Failure{KubeletErrors: []string{"failed to create sandbox"}}),
 
 		"with a failing probe": func(r *topology.Report) {
 			crash(r, "")
@@ -75,13 +75,13 @@ func failures() map[string]func(*topology.Report) {
 		},
 		"with kubeadm's certificates": func(r *topology.Report) {
 			r.Certificates = append(r.Certificates, topology.Certificate{Name: "etcd-peer", File: pki + "peer.crt", State: "good"})
-			r.Failure = &failure.Facts{
+			r.Failure = &node.Failure{
 				ConfiguredImage: &nodesetup.Image{Repository: "mirror.example", Tag: "3.7.3-0"},
 				ConfiguredFlags: map[string]string{"cert-file": pki + "server.crt", "force-new-cluster": "true", "quota-backend-bytes": "8589934592"},
 			}
 		},
 		"without its kubelet's files": func(r *topology.Report) { // /etc/kubernetes was emptied
-			withoutKubelet(failure.Facts{Kubelet: &restarting, Missing: []string{"/etc/kubernetes/kubelet.conf"}})(r)
+			withoutKubelet(node.Failure{Kubelet: &restarting, Missing: []string{"/etc/kubernetes/kubelet.conf"}})(r)
 			r.Etcd = topology.Etcd{Error: "no manifest of etcd"}
 			r.Authorities = nil
 		},

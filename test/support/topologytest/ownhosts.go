@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 )
 
 // Client is the name of the control-plane node that OnOwnHosts adds.

@@ -3,8 +3,8 @@ package topologytest
 import (
 	"errors"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/runner"
-	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 )
 
 // InPods changes all nodes to the pods of a StatefulSet. A node without a report has no work pod.
@@ -17,6 +17,6 @@ func InPods(in *topology.Input) {
 			continue
 		}
 		etcdOnly(r, true)
-		r.Etcd.Unit, r.Etcd.RunBy, r.Runtime.Error, r.Kubelet.Error = "", runner.StatefulSet, "", ""
+		r.Etcd.Unit, r.Etcd.RunBy, r.Runtime.Error, r.Kubelet.Error = "", nodesetup.StatefulSet, "", ""
 	}
 }

@@ -14,10 +14,10 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/etcd-restore/etcd-restore/internal/db/history"
-	"github.com/etcd-restore/etcd-restore/pkg/archiverstatus"
-	"github.com/etcd-restore/etcd-restore/pkg/proof"
-	"github.com/etcd-restore/etcd-restore/pkg/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/inventory"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
+	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
 )
 
 // Situation returns a control plane that is described in words: the fates of nodes, and facts about the
@@ -166,7 +166,7 @@ func toAll() map[string]func(*topology.Input) {
 		"archived": func(in *topology.Input) {
 			for _, a := range in.Answers {
 				if a.Report != nil {
-					a.Report.Archiver = &archiverstatus.Status{URL: "s3://backups/prod"}
+					a.Report.Archiver = &inventory.ArchiverStatus{URL: "s3://backups/prod"}
 				}
 			}
 		},
@@ -291,7 +291,7 @@ func toOne() map[string]func(*topology.Input, int) {
 		}),
 		"with foreign data next to it": report(func(r *topology.Report) {
 			r.Data.Searched = []string{"/var/lib/etcd", "/var/lib"}
-			r.Data.Ignored = []topology.Found{{Path: "/var/lib/etcd/default", Revision: 90, Doubt: history.Unproven}}
+			r.Data.Ignored = []topology.Found{{Path: "/var/lib/etcd/default", Revision: 90, Doubt: evidence.Unproven}}
 		}),
 		"searched": report(func(r *topology.Report) { r.Data.Searched = []string{"/var/lib/etcd", "/var/lib"} }),
 		"without its port": report(func(r *topology.Report) {

@@ -14,8 +14,8 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
-	"github.com/etcd-restore/etcd-restore/pkg/shellword"
 )
 
 // protection is what a storage account keeps of objects that are overwritten or deleted.
@@ -74,7 +74,7 @@ func reason(ctx context.Context, err error) string {
 func az(words ...string) string {
 	text := "az"
 	for _, word := range words {
-		text += " " + shellword.Quote(word)
+		text += " " + notation.ShellWord(word)
 	}
 	return text
 }

@@ -13,8 +13,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/service"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/httplimit"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
 )
 
@@ -116,13 +115,13 @@ func prepare(place string, o store.Options) (*bucket, error) {
 		return nil, err
 	}
 
-	limited := http.RoundTripper(storeOnly{httplimit.Idle{RoundTripper: transport, Limit: transport.ResponseHeaderTimeout}})
+	limited := http.RoundTripper(storeOnly{store.IdleLimit{RoundTripper: transport, Limit: transport.ResponseHeaderTimeout}})
 	if o.UploadLimit > 0 {
-		limited = &httplimit.Rate{RoundTripper: limited, PerSecond: o.UploadLimit}
+		limited = &store.RateLimit{RoundTripper: limited, PerSecond: o.UploadLimit}
 	}
 	options := &service.ClientOptions{ClientOptions: policy.ClientOptions{Transport: &http.Client{Transport: limited}, Retry: retries(), PerCallPolicies: []policy.Policy{listStart{}}}}
 
-	b.login = &http.Client{Transport: httplimit.Size{RoundTripper: transport}}
+	b.login = &http.Client{Transport: store.SizeLimit{RoundTripper: transport}}
 	if b.service, b.token, err = s.connect(options, b.login); err != nil {
 		return nil, err
 	}
@@ -168,7 +167,7 @@ func (s storeOnly) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 
 	if !isBlob(r, response) {
-		response.Body = httplimit.Small(r, response.Body)
+		response.Body = store.SmallBody(r, response.Body)
 	}
 	return response, nil
 }

@@ -15,19 +15,18 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
-	"github.com/etcd-restore/etcd-restore/internal/base/durable"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/mounttable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
-	"github.com/etcd-restore/etcd-restore/pkg/newfile"
 )
 
 // directory is a bucket in a file system.
 type directory struct {
 	url, path string
 
-	disk *disk
+	disk *mountedDisk
 
 	mu    sync.Mutex
 	known string // name of the object that was stored or read last; "" if there is none
@@ -35,7 +34,7 @@ type directory struct {
 
 // Open returns the bucket in the directory at path, which need not exist.
 func Open(url, path string) store.Bucket {
-	return &directory{url: url, path: path, disk: &disk{path: path, info: mounttable.Mountinfo}}
+	return &directory{url: url, path: path, disk: &mountedDisk{path: path, info: disk.Mountinfo}}
 }
 
 func (d *directory) URL() string { return d.url }
@@ -57,7 +56,7 @@ func (d *directory) Put(ctx context.Context, name string, body io.ReaderAt, size
 		return denied(err)
 	}
 
-	f, err := newfile.Create(file)
+	f, err := durable.Create(file)
 	if err != nil {
 		return denied(err)
 	}
@@ -67,7 +66,7 @@ func (d *directory) Put(ctx context.Context, name string, body io.ReaderAt, size
 	if err := f.Begin(size); err != nil {
 		return err
 	}
-	n, err := io.Copy(f, ctxio.Reader(ctx, io.NewSectionReader(body, 0, size)))
+	n, err := io.Copy(f, task.Reader(ctx, io.NewSectionReader(body, 0, size)))
 	if err != nil {
 		return err
 	}
@@ -79,7 +78,7 @@ func (d *directory) Put(ctx context.Context, name string, body io.ReaderAt, size
 		return err
 	}
 	err = f.Publish(false)
-	if errors.Is(err, newfile.ErrExists) { // another caller has just stored it
+	if errors.Is(err, durable.ErrExists) { // another caller has just stored it
 		return d.Put(ctx, name, body, size)
 	}
 	if err != nil {

@@ -10,17 +10,16 @@ import (
 	"sync"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/mounts"
-	"github.com/etcd-restore/etcd-restore/internal/base/mounttable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 )
 
 // configurationTimeout limits the search for configured file systems, because zfs hangs if a pool has lost its disks.
 const configurationTimeout = 10 * time.Second
 
-// disk checks that the file system of a directory is mounted. It may be mounted long after this program starts, and
+// mountedDisk checks that the file system of a directory is mounted. It may be mounted long after this program starts, and
 // unmounted before the program ends.
-type disk struct {
+type mountedDisk struct {
 	path string // the directory
 	info string // the file that lists the mounted file systems
 	root string // contains the configuration; "" except in tests
@@ -31,23 +30,23 @@ type disk struct {
 }
 
 // checkWritable returns an error if a file system is missing that is configured for the directory, or has contained it.
-func (d *disk) checkWritable(ctx context.Context) error {
+func (d *mountedDisk) checkWritable(ctx context.Context) error {
 	return d.check(ctx, func() bool { return true })
 }
 
 // checkReadable is checkWritable, but accepts an archive that exists below a mount point: it may be the only one.
-func (d *disk) checkReadable(ctx context.Context) error {
+func (d *mountedDisk) checkReadable(ctx context.Context) error {
 	return d.check(ctx, func() bool {
 		files, _ := os.ReadDir(d.path) // a missing directory is empty
 		return len(files) == 0
 	})
 }
 
-func (d *disk) check(ctx context.Context, needsConfigured func() bool) error {
+func (d *mountedDisk) check(ctx context.Context, needsConfigured func() bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
-	mounted, _ := mounttable.Mounted(d.info) // nil if it cannot be read
+	mounted, _ := disk.ParseMountinfo(d.info) // nil if it cannot be read
 	path, err := filepath.Abs(d.path)
 	if mounted == nil || err != nil {
 		return nil
@@ -61,7 +60,7 @@ func (d *disk) check(ctx context.Context, needsConfigured func() bool) error {
 	if mustCheck {
 		ctx, cancel := context.WithTimeout(ctx, configurationTimeout)
 		defer cancel()
-		if err := mounts.CheckOwn(ctx, d.root, path); err != nil {
+		if err := disk.CheckOwnMounts(ctx, d.root, path); err != nil {
 			return err
 		}
 		d.checked = true

@@ -9,9 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/mounts"
-	"github.com/etcd-restore/etcd-restore/internal/base/mounttable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -51,7 +50,7 @@ tmpfs /mnt/memory tmpfs defaults
 		"/link/x": "mount /mnt/disk", "/deep": "mount /mnt/disk", "/mnt/real/x": "mount /named", "/dangling": "/dangling",
 		"/mnt/ab": "", "/old/x": "", "/swap/x": "", "/tmp/x": "",
 	} {
-		err := (&disk{path: path, info: mounttable.Mountinfo, root: root}).checkWritable(t.Context())
+		err := (&mountedDisk{path: path, info: disk.Mountinfo, root: root}).checkWritable(t.Context())
 		if (err == nil) != (want == "") || err != nil && !strings.HasSuffix(hint.Of(err), want) {
 			t.Errorf("%s: %v: %s; want %q", path, err, hint.Of(err), want)
 		}
@@ -63,10 +62,10 @@ func TestBelowMountPoint(t *testing.T) {
 	t.Parallel()
 	root, dir := t.TempDir(), t.TempDir()
 	write(t, root+"/etc/fstab", "LABEL=offline "+dir+" ext4 noauto\n")
-	d := &directory{path: dir, disk: &disk{path: dir, info: mounttable.Mountinfo, root: root}}
-	for _, want := range []error{mounts.ErrMissing, store.ErrNotFound} {
+	d := &directory{path: dir, disk: &mountedDisk{path: dir, info: disk.Mountinfo, root: root}}
+	for _, want := range []error{disk.ErrNotMounted, store.ErrNotFound} {
 		for _, err := range []error{d.Put(t.Context(), "new", strings.NewReader(""), 0), d.Delete(t.Context(), "old")} {
-			if !errors.Is(err, mounts.ErrMissing) {
+			if !errors.Is(err, disk.ErrNotMounted) {
 				t.Errorf("a change: %v", err)
 			}
 		}
@@ -84,7 +83,7 @@ func TestUnmountedLater(t *testing.T) {
 	t.Parallel()
 	root, dir := t.TempDir(), resolve(t.TempDir())
 	kit.Must(t, os.Symlink(dir, root+"/link"))
-	d := &disk{path: root + "/link/archive", info: root + "/mountinfo", root: root}
+	d := &mountedDisk{path: root + "/link/archive", info: root + "/mountinfo", root: root}
 	for _, at := range []string{dir, "/other", dir} {
 		write(t, d.info, "22 1 8:1 / / rw\n30 22 0:40 / "+at+" rw\n")
 		if err := d.checkWritable(t.Context()); (err == nil) != (at == dir) {

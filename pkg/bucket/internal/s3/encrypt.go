@@ -12,8 +12,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/textencoding"
+	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
 )
 
@@ -47,7 +47,7 @@ func ParseCustomerKey(text []byte) ([]byte, error) {
 	if len(text) == customerKeySize {
 		return text, nil
 	}
-	key, err := base64.StdEncoding.DecodeString(string(bytes.TrimSpace(textencoding.Decode(text))))
+	key, err := base64.StdEncoding.DecodeString(string(bytes.TrimSpace(bounded.DecodeText(text))))
 	if err != nil || len(key) != customerKeySize {
 		return nil, hint.New(fmt.Errorf("%w: the key must be %d bytes, or their base64 encoding", store.ErrSetting, customerKeySize),
 			"for an existing archive, give the key with which it was written. For a new one, store the output of this command in a new file: openssl rand -base64 %d", customerKeySize)

@@ -11,8 +11,8 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
-	"github.com/etcd-restore/etcd-restore/pkg/shellword"
 )
 
 // Examine implements store.Examined.
@@ -75,7 +75,7 @@ func (b *bucket) command(action string, arguments ...string) string {
 	}
 	words = append(words, arguments...)
 	for i, word := range words {
-		words[i] = shellword.Quote(word)
+		words[i] = notation.ShellWord(word)
 	}
 	return strings.Join(words, " ")
 }

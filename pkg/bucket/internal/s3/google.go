@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
-	"github.com/etcd-restore/etcd-restore/pkg/shellword"
 )
 
 // googleRule is a lifecycle rule of Google Cloud Storage. Its action runs if all conditions are met. Only deleting is a
@@ -57,7 +57,7 @@ func (b *bucket) googleExpiry(text []byte, names []string, unversioned bool) (ri
 
 	if harmful == len(config.Rule) { // gcloud has no command that removes a single rule
 		for i := range risks {
-			risks[i].Fix = "gcloud storage buckets update " + shellword.Quote("gs://"+b.name) + " --clear-lifecycle"
+			risks[i].Fix = "gcloud storage buckets update " + notation.ShellWord("gs://"+b.name) + " --clear-lifecycle"
 		}
 	}
 	return risks

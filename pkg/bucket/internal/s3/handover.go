@@ -5,16 +5,15 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/bounded"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/s3/awsconfig"
+	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
 )
 
 // Settings returns the environment variables with which another machine finds the same S3 store as with getenv.
 // They contain no secrets.
 func Settings(getenv func(string) string) (map[string]string, error) {
-	settings, err := awsconfig.Read(getenv)
+	settings, err := readAWSConfig(getenv)
 	if err != nil {
 		return nil, err
 	}
@@ -25,7 +24,7 @@ func Settings(getenv func(string) string) (map[string]string, error) {
 // variables with an access key, and, if a role needs it, the content of the file for AWS_CONFIG_FILE. Both are
 // empty if the credentials come from this machine or pod, and so cannot be handed over.
 func Identity(ctx context.Context, getenv func(string) string) (variables map[string]string, config string, err error) {
-	settings, err := awsconfig.Read(getenv)
+	settings, err := readAWSConfig(getenv)
 	if err != nil {
 		return nil, "", err
 	}
@@ -44,7 +43,7 @@ const (
 
 // identity returns the same as Identity, in the form that all stores have in common.
 func identity(ctx context.Context, getenv func(string) string) (is store.Identity, err error) {
-	settings, err := awsconfig.Read(getenv)
+	settings, err := readAWSConfig(getenv)
 	if err != nil {
 		return is, err
 	}
@@ -69,7 +68,7 @@ func identity(ctx context.Context, getenv func(string) string) (is store.Identit
 	is.Session = variables["AWS_SESSION_TOKEN"] != "" || strings.Contains(config, "aws_session_token")
 	is.Temporary = is.Session
 	if is.Own && strings.EqualFold(getenv("AWS_EC2_METADATA_DISABLED"), "true") {
-		err = hint.New(fmt.Errorf("%w: %w", store.ErrDenied, awsconfig.ErrNoCredentials), "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE")
+		err = hint.New(fmt.Errorf("%w: %w", store.ErrDenied, ErrNoCredentials), "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE")
 	}
 	return is, err
 }

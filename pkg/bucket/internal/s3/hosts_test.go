@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/s3/awsconfig"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
 )
 
@@ -44,7 +43,7 @@ func TestHosts(t *testing.T) {
 		}
 		variables["AWS_PROFILE"] = "role"
 		var issuer host
-		_, err = (&awsconfig.Credentials{Getenv: getenv, Client: &http.Client{Transport: &issuer}}).Retrieve()
+		_, err = (&Credentials{Getenv: getenv, Client: &http.Client{Transport: &issuer}}).Retrieve()
 		if err != nil || string(issuer) != want[1] {
 			t.Errorf("%s: %s, want %s, %v", config, issuer, want[1], err)
 		}

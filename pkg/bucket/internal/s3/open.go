@@ -16,9 +16,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 	"github.com/minio/minio-go/v7/pkg/signer"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/httplimit"
-	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/s3/awsconfig"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
 )
 
@@ -95,7 +93,7 @@ func (b *bucket) connect(o store.Options) (authenticate func(context.Context) er
 	if getenv == nil {
 		getenv = func(string) string { return "" }
 	}
-	settings, err := awsconfig.Read(getenv)
+	settings, err := readAWSConfig(getenv)
 	if err != nil {
 		return nil, err
 	}
@@ -117,14 +115,14 @@ func (b *bucket) connect(o store.Options) (authenticate func(context.Context) er
 
 	creds := newCredentials(o, transport)
 	opts := &minio.Options{
-		Creds: creds, Secure: endpoint.Scheme == "https", Region: region, Transport: storeOnly{httplimit.Idle{RoundTripper: transport, Limit: transport.ResponseHeaderTimeout}},
+		Creds: creds, Secure: endpoint.Scheme == "https", Region: region, Transport: storeOnly{store.IdleLimit{RoundTripper: transport, Limit: transport.ResponseHeaderTimeout}},
 	}
 	opts.BucketLookup = map[string]minio.BucketLookupType{"path": minio.BucketLookupPath, "virtual": minio.BucketLookupDNS}[settings.Style()]
 	if endpoint.Path != "" {
 		opts.Transport, opts.Secure = &pathTransport{opts.Transport, endpoint, creds}, true // without Secure, minio-go would sign each chunk of the content
 	}
 	if o.UploadLimit > 0 {
-		opts.Transport = &httplimit.Rate{RoundTripper: opts.Transport, PerSecond: o.UploadLimit}
+		opts.Transport = &store.RateLimit{RoundTripper: opts.Transport, PerSecond: o.UploadLimit}
 	}
 
 	if b.client.Client, err = minio.New(endpoint.Host, opts); err != nil {
@@ -142,7 +140,7 @@ func (b *bucket) connect(o store.Options) (authenticate func(context.Context) er
 			return err
 		case err != nil || keys.AccessKeyID == "":
 			next := cmp.Or(hint.Of(err), "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE")
-			return hint.New(fmt.Errorf("%w: %s: %w", store.ErrDenied, b.url, cmp.Or(err, awsconfig.ErrNoCredentials)), "%s", next)
+			return hint.New(fmt.Errorf("%w: %s: %w", store.ErrDenied, b.url, cmp.Or(err, ErrNoCredentials)), "%s", next)
 		}
 		return nil
 	}, nil
@@ -152,7 +150,7 @@ func (b *bucket) connect(o store.Options) (authenticate func(context.Context) er
 const globalHost = "s3.amazonaws.com"
 
 // endpoint returns the URL of the store, without a slash at the end.
-func endpointOf(o store.Options, settings *awsconfig.Config, region string) (*url.URL, error) {
+func endpointOf(o store.Options, settings *AWSConfig, region string) (*url.URL, error) {
 	text := cmp.Or(o.Endpoint, settings.Endpoint("s3"), "https://"+settings.Host(region))
 	u, err := url.Parse(text)
 	isHTTP := err == nil && (u.Scheme == "https" || u.Scheme == "http")
@@ -169,7 +167,7 @@ func newCredentials(o store.Options, t *http.Transport) *credentials.Credentials
 	if o.Getenv != nil {
 		direct := t.Clone()
 		direct.Proxy = nil
-		return credentials.New(&awsconfig.Credentials{Getenv: o.Getenv, Client: loginClient(t), Direct: loginClient(direct)})
+		return credentials.New(&Credentials{Getenv: o.Getenv, Client: loginClient(t), Direct: loginClient(direct)})
 	}
 	providers := []credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}}
 	if o.AskRole {
@@ -180,7 +178,7 @@ func newCredentials(o store.Options, t *http.Transport) *credentials.Credentials
 
 // loginClient returns a client for the services that issue credentials.
 func loginClient(t *http.Transport) *http.Client {
-	return &http.Client{Transport: httplimit.Size{RoundTripper: t}}
+	return &http.Client{Transport: store.SizeLimit{RoundTripper: t}}
 }
 
 // newTransport returns a transport that trusts the CA certificates in caFile in addition to the system's.

@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/bounded"
+	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
 )
 
 // errPage is returned if a web server, such as a proxy with a login page, answers instead of a store.

@@ -7,20 +7,20 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
-	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/httplimit"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
+	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
 )
 
 // PutInParts implements store.Prober.
 func (b *bucket) PutInParts(ctx context.Context, name string, body io.ReaderAt, size int64) error {
 	// With these two settings, inParts is true for a small object.
 	b.limited = true
-	ctx = httplimit.Unhurried(ctx)
+	ctx = store.Unhurried(ctx)
 	for try := 1; ; try++ {
 		if err := b.putParts(ctx, name, body, size); statusOf(err) != http.StatusConflict || try == maxConflicts {
 			return b.explain(ctx, name, err)
 		}
-		ctxio.Wait(ctx, conflictPause)
+		task.Wait(ctx, conflictPause)
 	}
 }
 

@@ -15,8 +15,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/ctxio"
-	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/httplimit"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/store"
 )
 
@@ -38,7 +37,7 @@ func (b *bucket) Put(ctx context.Context, name string, body io.ReaderAt, size in
 			}
 			return b.explain(ctx, name, err)
 		}
-		ctxio.Wait(ctx, time.Duration(try)*conflictPause)
+		task.Wait(ctx, time.Duration(try)*conflictPause)
 	}
 }
 
@@ -75,7 +74,7 @@ func (b *bucket) put(ctx context.Context, name string, body io.ReaderAt, size in
 // inParts reports whether an object is uploaded in parts. Slow uploads are, too, because then only the last request,
 // which is quick, creates the object: see commitTime.
 func (b *bucket) inParts(ctx context.Context, size int64) bool {
-	slow := b.limited && httplimit.IsUnhurried(ctx)
+	slow := b.limited && store.IsUnhurried(ctx)
 	return size >= partSize || slow
 }
 
@@ -150,7 +149,7 @@ func (b *bucket) commit(ctx context.Context, name string, body io.ReaderAt, size
 		return nil
 	}
 
-	ctxio.Wait(ctx, max(commitTime, 3*time.Since(begun)))
+	task.Wait(ctx, max(commitTime, 3*time.Since(begun)))
 	return b.requireSame(ctx, name, body, size)
 }
 

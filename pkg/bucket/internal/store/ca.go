@@ -6,9 +6,8 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/bounded"
-	"github.com/etcd-restore/etcd-restore/internal/base/hint"
-	"github.com/etcd-restore/etcd-restore/internal/base/textencoding"
+	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 )
 
 // TrustCAs makes t trust the CA certificates in a PEM file, in addition to those of the system. It does nothing if file
@@ -27,7 +26,7 @@ func TrustCAs(t *http.Transport, file, variable string) error {
 	if err != nil {
 		roots = x509.NewCertPool()
 	}
-	if !roots.AppendCertsFromPEM(textencoding.Decode(pem)) {
+	if !roots.AppendCertsFromPEM(bounded.DecodeText(pem)) {
 		return hint.New(fmt.Errorf("%w: CA certificates: %s contains none", ErrSetting, file), "set %s to a PEM file", variable)
 	}
 

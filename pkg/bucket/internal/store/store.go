@@ -1,4 +1,3 @@
-// Package store defines what the kinds of stores have in common: the interface, the errors and the settings.
 package store
 
 import (
@@ -13,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/internal/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 )
 
 var (

@@ -1,8 +1,0 @@
-//go:build !linux
-
-package mounts
-
-import "errors"
-
-// isMounted is not implemented, because nodes run Linux.
-func isMounted(string, bool) (bool, error) { return false, errors.ErrUnsupported }

@@ -1,7 +1,0 @@
-package runner
-
-// Commands for the kubelet.
-const (
-	StartKubelet = "systemctl start kubelet"
-	StopKubelet  = "systemctl stop kubelet"
-)

@@ -1,0 +1,49 @@
+package notation
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// List joins words for a sentence: "a, b and c".
+func List(words []string) string {
+	if len(words) < 2 {
+		return strings.Join(words, "")
+	}
+	return strings.Join(words[:len(words)-1], ", ") + " and " + words[len(words)-1]
+}
+
+// Named lists identifiers, which would not read as words of a sentence: `the checks "a" and "b"`.
+func Named(noun string, names []string) string {
+	if len(names) > 1 {
+		noun += "s"
+	}
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = strconv.Quote(name)
+	}
+	return "the " + noun + " " + List(quoted)
+}
+
+// Some is like List, but names at most limit words: "a, b and 5 more".
+func Some(words []string, limit int) string {
+	if len(words) <= limit {
+		return List(words)
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(words[:limit], ", "), len(words)-limit)
+}
+
+// Period formats a duration with its largest unit.
+func Period(d time.Duration) string {
+	switch {
+	case d < 2*time.Minute:
+		return fmt.Sprintf("%ds", int(max(0, d).Seconds()))
+	case d < 2*time.Hour:
+		return fmt.Sprintf("%dm", int(d.Minutes()))
+	case d < 48*time.Hour:
+		return fmt.Sprintf("%dh", int(d.Hours()))
+	}
+	return fmt.Sprintf("%dd", int(d.Hours()/24))
+}

@@ -1,0 +1,61 @@
+package clusterrestore
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/etcd-restore/etcd-restore/pkg/host/downgrade"
+	"github.com/etcd-restore/etcd-restore/pkg/restore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+)
+
+// Kubelets contains the kubelets that are newer than the API servers after a downgrade. The restore does not change them.
+type Kubelets struct {
+	Newer   []Kubelet `json:"newer"`
+	Unknown string    `json:"unknown,omitempty"` // why the list may be incomplete
+}
+
+// Kubelet is the kubelet of a node, as its Node reports it.
+type Kubelet struct {
+	Node    string `json:"node"`
+	Version string `json:"version"`
+	OS      string `json:"os"`
+}
+
+// readPast returns what the nodes need to know about the snapshot to plan a downgrade, or nil for other restores.
+func (p *Plan) readPast(ctx context.Context, f *snapshot.File) (_ *downgrade.Past, err error) {
+	if p.Decision.Downgrade == "" {
+		return nil, nil
+	}
+	if f == nil {
+		if f, err = snapshot.OpenContext(ctx, p.Decision.Snapshot.Path); err != nil {
+			return nil, err
+		}
+		defer f.Close()
+	}
+	return downgrade.Read(ctx, f)
+}
+
+// settleVersions completes the decision after all nodes have found their manifests: the data is written for the oldest
+// etcd that will run. It refuses a downgrade that would change no manifest.
+func (p *Plan) settleVersions() error {
+	if !p.Decision.Replaces() {
+		return nil
+	}
+
+	oldest := ""
+	replacements := 0
+	for name, part := range p.Nodes {
+		replacements += len(part.Replacements)
+		if p.hasEtcd(name) {
+			oldest = noderun.OlderEtcd(oldest, cmp.Or(part.NextEtcd(), minorOf(p.Versions[name])))
+		}
+	}
+	if replacements == 0 && p.Decision.Downgrade != "" {
+		return downgrade.NothingToDo(p.Decision.Downgrade)
+	}
+
+	p.Decision.TargetVersion = restore.VersionFor(cmp.Or(oldest, p.Decision.TargetVersion))
+	return nil
+}

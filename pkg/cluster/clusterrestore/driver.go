@@ -1,0 +1,214 @@
+package clusterrestore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
+	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+)
+
+// Options configure how a plan is carried out.
+type Options struct {
+	Snapshot string   // local file; "" is the path in the plan
+	SHA256   string   // SHA-256 of that file; "" reads the file to compute it
+	Ignore   []string // preflight checks whose errors become warnings
+
+	Source fleet.UploadSource // if set, it replaces Snapshot and SHA256; it may be a file on a node
+
+	Grace      time.Duration     `setting:"grace-period"` // time between SIGTERM and SIGKILL, for each container
+	Serve      time.Duration     `setting:"timeout"`      // time limit for etcd, and for an API server, to serve
+	Meet       time.Duration     `setting:"meet-timeout"` // time limit for the nodes to wait for each other
+	Hold       time.Duration     `setting:"hold"`         // time limit for a staged node to wait for the signal to continue
+	NoRollback bool              `setting:"no-rollback"`  // leave a failed node in its state
+	More       settings.Settings // for the nodes, without a field of their own here, such as More.Sync
+
+	Reach    time.Duration // how long a node may be silent before the nodes get the signal to continue
+	Timeout  time.Duration `setting:"watch"`             // how long the nodes are watched after that
+	Straggle time.Duration `setting:"straggler-timeout"` // how long a node may be silent after all others have ended
+
+	// Plane is the survey from which the plan was made, and File is the open snapshot. If both show that the run stops all
+	// controllers, their leases are released. Both may be nil.
+	Plane  *topology.ControlPlane
+	File   *snapshot.File
+	Remote *nodeapi.Remote // instead of File
+
+	Progress Progress
+	Hooks    Hooks
+	// Command returns the command line for a command of this program, such as "resume RUN",
+	// with the flags that are needed to connect to the nodes.
+	Command func(words string) string
+}
+
+// spell returns the command line that Command gives to c.
+func (o Options) spell(c hint.Command) string {
+	return o.Command(strings.TrimPrefix(c.String(), hint.PluginName+" "))
+}
+
+// Progress receives the progress of the nodes. Its methods are called one at a time, except
+// for Sent, which may be called at any time.
+type Progress interface {
+	transport.Progress
+	Phase(name string) // called when a phase of the whole restore begins: upload, stage, go, ...
+	Node(Status)       // called when the status of a node changes
+	Warn(err error)    // called for errors that do not end the restore
+}
+
+// Hooks run commands of the user. when is before-PHASE or after-PHASE.
+type Hooks interface {
+	Fire(ctx context.Context, when string) error
+}
+
+// driver controls a run from the workstation.
+type driver struct {
+	Options
+	*fleet.RunDriver
+	run   string // ID of the decision
+	names []string
+	nodes Nodes
+
+	downgrade string   // from the decision
+	excluded  []string // nodes that the plan leaves out; nil if the run is resumed
+	release   leaseRelease
+	checks    map[string]nodeapi.PlanRequest // repeat the preflight checks of the jobs
+
+	jobs       map[string]transport.Job // jobs that continue the run on the nodes
+	old        map[string]time.Time     // last change of a node's run before it was resumed, to the second
+	begun      bool                     // a job was started on a node
+	fired      map[string]bool          // hooks that have run
+	aborted    bool                     // all nodes got the signal to roll back
+	restarts   map[string]int           // number of restarts of a node's job
+	restarting map[string]chan struct{} // closed when the last restart of a node's job is complete
+}
+
+func newDriver(run string, nodes Nodes, names []string, o Options) *driver {
+	d := &driver{
+		Options: o, run: run, names: names, nodes: nodes, jobs: map[string]transport.Job{}, checks: map[string]nodeapi.PlanRequest{},
+		old:   map[string]time.Time{},
+		fired: map[string]bool{}, restarts: map[string]int{}, restarting: map[string]chan struct{}{},
+	}
+	d.RunDriver = fleet.NewRunDriver(run, names, nodes, func(e nodeapi.RunEvent, _ bool) { d.Progress.Node(*d.Status[e.Node]) })
+	for _, s := range d.Status {
+		s.Phase = "upload"
+	}
+	return d
+}
+
+// startJob starts the job of a node.
+func (d *driver) startJob(ctx context.Context, name string) error {
+	return d.Start(ctx, name, d.jobs[name])
+}
+
+// fire runs a hook, if it has not run yet.
+func (d *driver) fire(ctx context.Context, when string) error {
+	if d.Hooks == nil || d.fired[when] {
+		return nil
+	}
+	d.fired[when] = true
+	return d.Hooks.Fire(ctx, when)
+}
+
+// upload sends the snapshot and the nodes' plans to the nodes, and creates the jobs with the paths on the nodes. Nodes
+// without an etcd do not get the snapshot.
+func (d *driver) upload(ctx context.Context, p *Plan) error {
+	d.Progress.Phase("upload")
+	snapshot, err := d.snapshot(ctx, p)
+	if err != nil {
+		return err
+	}
+
+	temp, err := scratch.New("")
+	if err != nil {
+		return err
+	}
+	defer temp.Discard()
+
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	reading.Go(func() { d.release = p.leaseRelease(ctx, &d.Options) })
+
+	paths, err := fleet.Distribute(ctx, d.receivers(p), snapshot, fleet.DistributeOptions{
+		Address: func(n transport.Node) string { return d.address(p, n) }, Progress: d.Progress, Warn: d.Progress.Warn,
+	})
+	if err != nil {
+		return err
+	}
+
+	var mu sync.Mutex
+	failed := each(d.names, func(name string) (err error) {
+		plan, err := d.writePlan(ctx, p, name, temp)
+		if err != nil {
+			return err
+		}
+
+		job := nodeapi.Restore{Snapshot: paths[name], Ignore: d.Ignore, Settings: d.Options, Urgent: task.IsUrgent(ctx)}
+		if job.Plan, err = transport.Send(ctx, d.nodes[name], plan, nil); err != nil {
+			return err
+		}
+
+		mu.Lock()
+		defer mu.Unlock()
+		d.jobs[name] = job.Job(jobName(d.run))
+		d.checks[name] = nodeapi.PlanRequest{Plan: job.Plan, Snapshot: job.Snapshot, Ignore: d.Ignore}
+		return nil
+	})
+	return errors.Join(inOrder(failed)...)
+}
+
+// receivers returns the nodes that need the snapshot.
+func (d *driver) receivers(p *Plan) Nodes {
+	nodes := Nodes{}
+	for _, name := range d.names {
+		if p.hasEtcd(name) || p.Decision.Downgrade != "" { // the snapshot also shows the old manifests
+			nodes[name] = d.nodes[name]
+		}
+	}
+	return nodes
+}
+
+// snapshot returns the file to be sent. If it has changed since its SHA-256 was computed, the nodes
+// report another SHA-256.
+func (d *driver) snapshot(ctx context.Context, p *Plan) (fleet.UploadSource, error) {
+	if d.Source.File.Path != "" {
+		return d.Source, nil
+	}
+	path := cmp.Or(d.Snapshot, p.Decision.Snapshot.Path)
+	if d.SHA256 == "" {
+		file, err := transport.OpenFile(ctx, path)
+		return fleet.UploadSource{File: file}, err
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return fleet.UploadSource{}, err
+	}
+	return fleet.UploadSource{File: transport.File{Path: path, Size: info.Size(), SHA256: d.SHA256}}, nil
+}
+
+// writePlan writes the plan of a node to a temporary file, for transport.Send.
+func (d *driver) writePlan(ctx context.Context, p *Plan, name string, dir *scratch.Dir) (transport.File, error) {
+	text, err := p.node(name).Encode()
+	if err != nil {
+		return transport.File{}, err
+	}
+	f, err := os.CreateTemp(dir.Path, "plan-") // not named after the node, because its name may be invalid in a path
+	if err != nil {
+		return transport.File{}, err
+	}
+	_, err = f.Write(text)
+	if err := errors.Join(err, f.Close()); err != nil {
+		return transport.File{}, err
+	}
+	return transport.OpenFile(ctx, f.Name())
+}

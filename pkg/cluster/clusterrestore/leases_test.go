@@ -1,0 +1,180 @@
+package clusterrestore_test
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
+)
+
+// scene is a plan that stops all controllers, with its survey, and the API server in its snapshot.
+type scene struct {
+	*clusterrestore.Plan
+	plane  *topology.ControlPlane
+	server string // address
+}
+
+func newScene(t *testing.T) *scene {
+	s := &scene{Plan: oldPlan(t), plane: &topology.ControlPlane{}, server: "10.0.0.2"}
+	for name, r := range reports() {
+		s.plane.Nodes = append(s.plane.Nodes, topology.Node{Name: name, Host: "m0", Report: &r}) // m0 is the member in the snapshot
+		s.runs(name, nodesetup.Components()...)
+	}
+	return s
+}
+
+// runs sets the components of a node.
+func (s *scene) runs(name string, all ...string) {
+	p := part(name)
+	if !slices.Contains(all, nodesetup.EtcdComponent) {
+		p.Mode = ""
+	}
+	for _, c := range all {
+		p.Manifests = append(p.Manifests, noderestore.Manifest{Component: c, File: c + ".yaml"})
+	}
+	s.Nodes[name] = p
+}
+
+func (s *scene) options(t *testing.T) clusterrestore.Options {
+	path := filepath.Join(t.TempDir(), "snapshot.db")
+	kit.Must(t, fixture.Write(path, fixture.Options{Keys: 10, Bytes: 10_000, Also: []fixture.Value{{Key: "/registry/masterleases/" + s.server, Value: []byte("x")}}}))
+	file, err := snapshot.Open(path)
+	kit.Must(t, err)
+	t.Cleanup(func() { file.Close() })
+	o := testOptions(&progress{})
+	o.Plane, o.File = s.plane, file
+	return o
+}
+
+// The nodes may release the leases only if every controller is known, and is stopped by the run.
+func TestRelease(t *testing.T) {
+	t.Parallel()
+	need.Long(t)
+	for name, tc := range map[string]struct {
+		set  func(*scene)
+		want bool
+	}{
+		"all take part":              {func(*scene) {}, true},
+		"a node is excluded":         {func(s *scene) { s.Excluded = []string{"cp4"} }, false},
+		"a member is left out":       {func(s *scene) { s.Decision.Old = append(s.Decision.Old, noderestore.Voter{ID: "a4", Name: "cp4"}) }, false},
+		"a node was not asked":       {func(s *scene) { s.plane.Nodes = append(s.plane.Nodes, topology.Node{Name: "cp4"}) }, false},
+		"an API server is elsewhere": {func(s *scene) { s.server = "10.0.0.9" }, false},
+		"a scheduler has no manifest": {func(s *scene) {
+			s.runs("cp2", nodesetup.EtcdComponent, nodesetup.APIServerComponent, nodesetup.ControllerManagerComponent)
+		}, false},
+		"no data, and a client":       {func(s *scene) { s.Decision.Old = nil; s.runs("cp3", nodesetup.ClientComponents()...) }, false},
+		"only Kubernetes lists hosts": {func(s *scene) { s.Decision.Old, s.plane.Kubernetes = nil, &topology.Kubernetes{} }, true},
+		"a client, an old snapshot":   {func(s *scene) { s.runs("cp3", nodesetup.ClientComponents()...); s.Decision.Proof.Highest = 5 }, false},
+		"a client, nothing lost":      {func(s *scene) { s.runs("cp3", nodesetup.ClientComponents()...) }, true},
+	} {
+		s := newScene(t)
+		tc.set(s)
+		o := s.options(t)
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld("cp1", "cp2", "cp3")
+			_, err := clusterrestore.Restore(t.Context(), s.Plan, w.byName(), o)
+			kit.Must(t, err)
+			for _, n := range w.nodes {
+				if got := n.words[string(journal.Release)]; got != tc.want {
+					t.Errorf("%s: %s may release: %v", name, n.name, got)
+				}
+			}
+		})
+	}
+}
+
+// If no member has data, a host may be unknown. So the signal waits until a lease of that host has expired.
+func TestReleaseAwaitsUnknownHosts(t *testing.T) {
+	t.Parallel()
+	s := newScene(t)
+	s.Decision.Old = nil
+	o := s.options(t)
+	for _, age := range []time.Duration{0, 10 * time.Second} { // of the survey
+		synctest.Test(t, func(t *testing.T) {
+			if age > 0 {
+				s.plane.Time = time.Now().Add(-age - time.Second)
+			}
+			w := newWorld("cp1", "cp2", "cp3")
+			var early bool
+			o.Hooks = hookFunc(func(when string) {
+				if when == "before-stop" {
+					time.Sleep(14*time.Second - 2*took - age)
+					early = w.node("cp1").words[string(journal.Release)]
+				}
+			})
+			_, err := clusterrestore.Restore(t.Context(), s.Plan, w.byName(), o)
+			kit.Must(t, err)
+			if late := w.node("cp1").words[string(journal.Release)]; early || !late {
+				t.Errorf("released before the leases have expired: %t; afterwards: %t", early, late)
+			}
+		})
+	}
+}
+
+// hookFunc is a function that runs for each hook.
+type hookFunc func(when string)
+
+func (h hookFunc) Fire(_ context.Context, when string) error {
+	h(when)
+	return nil
+}
+
+// The members commit without a host that has no etcd. So the signal waits until that host has stopped its controllers.
+func TestReleaseAwaitsClients(t *testing.T) {
+	t.Parallel()
+	s := newScene(t)
+	s.runs("cp3", nodesetup.ClientComponents()...)
+	o := s.options(t)
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld("cp1", "cp2", "cp3")
+		o.Progress = &progress{on: at("cp3", "stop/others", func() {
+			synctest.Wait()
+			if w.node("cp1").words[string(journal.Release)] {
+				t.Error("cp1 has the signal while cp3 is stopping")
+			}
+		})}
+		_, err := clusterrestore.Restore(t.Context(), s.Plan, w.byName(), o)
+		kit.Must(t, err)
+	})
+}
+
+// The workstation adds no time to that of the steps, and does not repeat the checks of the jobs.
+func TestNoWaits(t *testing.T) {
+	t.Parallel()
+	plan := testPlan(t)
+	synctest.Test(t, func(t *testing.T) {
+		w, begun := newWorld("cp1", "cp2", "cp3"), time.Now()
+		w.node("cp1").tellDelay = took / 4 // its answer arrives between two events
+		o := testOptions(&progress{})
+		var watching time.Time
+		o.Progress = &phases{Progress: o.Progress, on: func(string) { watching = time.Now() }}
+		_, err := clusterrestore.Restore(t.Context(), plan, w.byName(), o)
+		kit.Must(t, err)
+		if got, want := watching.Sub(begun), took+took/4; got != want {
+			t.Errorf("the watch began after %s, want %s", got, want)
+		}
+		if n := w.node("cp1").checks; n != 0 {
+			t.Errorf("%d additional checks", n)
+		}
+	})
+}
+
+// phases calls a function at the start of each phase.
+type phases struct {
+	clusterrestore.Progress
+	on func(string)
+}
+
+func (p *phases) Phase(name string) { p.on(name) }

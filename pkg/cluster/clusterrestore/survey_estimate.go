@@ -1,0 +1,50 @@
+package clusterrestore
+
+import (
+	"context"
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+)
+
+// BeginEstimate starts the slow part of EstimateTransfer, so that it overlaps with the hash of a local snapshot. The caller has
+// to call stop, which returns when the file is closed.
+func (r *Choices) BeginEstimate(ctx context.Context) (stop func()) {
+	if !r.Estimate {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	r.sample = fleet.SampleSizes(ctx, r.Snapshot)
+	return func() {
+		cancel()
+		_, _ = r.sample()
+	}
+}
+
+// EstimateTransfer adds the time for the transfers to a plan. file is nil if the snapshot is on a node.
+func EstimateTransfer(ctx context.Context, f *fleet.Fleet, p *Plan, file *snapshot.File, r Choices) (err error) {
+	size := max(1, p.Decision.Snapshot.Size)
+	receivers := max(1, int(p.Estimates.UploadBytes/size))
+	if file == nil || isKept(ctx, f, file.FileSHA256()) {
+		p.Estimates.Transfer = fleet.EstimatePass(size, receivers)
+		return nil
+	}
+	if r.sample == nil {
+		r.sample = fleet.SampleSizes(ctx, file.Name())
+	}
+	p.Estimates.Transfer, err = fleet.EstimateUpload(ctx, r.sample, receivers, f.All[0])
+	return err
+}
+
+// isKept reports whether a node is known to have the file among its uploads, as after a save without a quorum.
+func isKept(ctx context.Context, f *fleet.Fleet, sum string) bool {
+	if sum == "" || f.Set != nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, fleet.Timeout)
+	defer cancel()
+	has, _ := nodeapi.All(ctx, f.All, func(c nodeapi.Client, ctx context.Context) (bool, error) { return c.Has(ctx, sum) })
+	return slices.Contains(has, true)
+}

@@ -1,0 +1,46 @@
+package remedy
+
+import (
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+)
+
+// Without describes a restore that is only possible if the user gives up some nodes.
+type Without struct {
+	First     []topology.Step // the advice to follow before that restore
+	Exclude   []string        // nodes that the user still has to exclude
+	Destroyed []string        // members that the user has to assert as destroyed, because the old cluster could continue with them
+}
+
+// RestoreWithout returns what the user has to give up for the restore that the diagnosis advises. It returns nil for a
+// split brain or members with different data, if no restore is advised, or if nothing has to be given up.
+func RestoreWithout(plane *topology.ControlPlane) *Without {
+	d := plane.Decision()
+	if d.State == topology.StateSplit || d.Divergent || !d.Has(decision.Plan, decision.LeaveOut) {
+		return nil
+	}
+	exclude := stillToExclude(plane)
+	destroyed := plane.MayContinue()
+	if len(exclude) == 0 && len(destroyed) == 0 {
+		return nil
+	}
+
+	restoreStart := slices.IndexFunc(d.Actions, func(a decision.Action) bool {
+		return a.Is(decision.Unlock, decision.SaveMember, decision.SaveOlder, decision.Plan, decision.LeaveOut)
+	})
+	first := slices.Clone(d.Actions[:restoreStart])
+	if len(destroyed) > 0 {
+		// Drop the condition for the restore, such as "only if cp2 is off, and stays off". The caller
+		// prints a stricter one: the members must be gone permanently.
+		first = slices.DeleteFunc(first, func(a decision.Action) bool { return a.Is(decision.LastResort) })
+	}
+	return &Without{First: plane.StepsOf(first...), Exclude: exclude, Destroyed: destroyed}
+}
+
+// stillToExclude returns the nodes that block a restore, and that the user has not excluded.
+func stillToExclude(plane *topology.ControlPlane) []string {
+	nodes, _ := plane.ToLeaveOut()
+	return slices.DeleteFunc(nodes, func(name string) bool { return plane.Node(name).Excluded })
+}

@@ -1,0 +1,86 @@
+package topology
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/pkg/backup/inventory"
+)
+
+// KnownBackups returns the backups that the nodes know: first the archive of the archivers, even if they no longer run,
+// and then those of cron jobs, the newest first.
+func (c *ControlPlane) KnownBackups() []inventory.KnownBackup {
+	var all []inventory.KnownBackup
+	for _, n := range c.withClients() {
+		if job, has := n.backupTarget(inventory.ByCron); has {
+			all = inventory.AddTarget(all, n.Name, job)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b inventory.KnownBackup) int { return b.Newest.Compare(a.Newest) })
+
+	if archived, has := c.archiversBackup(); has {
+		all = slices.Insert(all, 0, archived)
+	}
+	if emptied := c.emptied(); len(emptied) > 0 && emptied[0].Report.anew() {
+		for i := range all {
+			all[i].Emptied = *emptied[0].Report.Health.Began
+		}
+	}
+
+	return all
+}
+
+// archiversBackup returns the archive of the archivers. If it is in a directory, its location is on a node that has that
+// directory, preferably the node of the active archiver.
+func (c *ControlPlane) archiversBackup() (k inventory.KnownBackup, has bool) {
+	url := c.archiversURL()
+	k = inventory.KnownBackup{Target: inventory.Target{By: inventory.ByArchiver, URL: url}, Location: url}
+	for _, n := range c.withClients() {
+		dir, _ := n.backupTarget(inventory.ByArchiver)
+		if !dir.Found || dir.URL != url {
+			continue
+		}
+		if active := n.Report.Archiver != nil && n.Report.Archiver.Writing; active || !k.Found {
+			k = inventory.AddTarget(nil, n.Name, dir)[0]
+		}
+	}
+	return k, url != ""
+}
+
+// archiversURL returns the URL that a running archiver reports, or else the last one that was written, or "".
+func (c *ControlPlane) archiversURL() (url string) {
+	for _, n := range c.withClients() {
+		switch {
+		case n.Report == nil:
+		case n.Report.Archiver != nil && n.Report.Archiver.URL != "":
+			url = n.Report.Archiver.URL
+		default:
+			url = cmp.Or(url, n.Report.Archive)
+		}
+	}
+	return url
+}
+
+// backupTarget returns the place to which a writer on the node stores its backups.
+func (n *Node) backupTarget(by inventory.Writer) (t inventory.Target, has bool) {
+	if n.Report == nil {
+		return t, false
+	}
+	for _, t := range n.Report.BackupTargets {
+		if t.By == by {
+			return t, true
+		}
+	}
+	return t, false
+}
+
+// archive returns the argument for the first known backup that may be readable, with the point in time before the data was
+// lost if that is known. It returns "" if there is none.
+func (c *ControlPlane) archive() string {
+	for _, k := range c.KnownBackups() {
+		if k.Usable() {
+			return k.Source()
+		}
+	}
+	return ""
+}

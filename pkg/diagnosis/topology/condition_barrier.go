@@ -1,0 +1,106 @@
+package topology
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+	"github.com/etcd-restore/etcd-restore/pkg/host/barrier"
+	"github.com/etcd-restore/etcd-restore/pkg/host/node"
+)
+
+// addBarriers adds the facts about the earlier paths of etcd's data (I11).
+func (s *Data) addBarriers(f *node.Facts) {
+	d := f.Data
+	if d.Assumed || d.Dir.Path == "" {
+		return
+	}
+
+	root := strings.TrimSuffix(d.Dir.Local, d.Dir.Path)
+	state := barrier.Read(f.Runs.Runs).State(root, s.Path, s.WALPath)
+	s.Barrier = state.Blocked
+	s.MovedTo = state.Data
+	s.NoBarrier = state.Open
+
+	if state.Shared { // otherwise nothing shows that a job saves files in etcd's pod
+		for _, m := range state.Stale {
+			for _, name := range m.Names {
+				s.StaleFiles = append(s.StaleFiles, m.From+"/"+name)
+			}
+		}
+	}
+
+	// The user may have moved the member to another directory since the last run.
+	if i := slices.IndexFunc(d.Found, func(o node.Found) bool { return o.Path == state.Data }); i >= 0 {
+		last := d.Found[i].Source
+		if slices.ContainsFunc(d.Found, func(o node.Found) bool {
+			return o.Source.ClusterID == last.ClusterID && o.Source.ConsistentIndex > last.ConsistentIndex
+		}) {
+			s.MovedTo = ""
+		}
+	}
+}
+
+// atBarrier returns why etcd does not start at a barrier, and what to do. It returns "" if there is no barrier, or
+// if the node has no data to return to.
+func (r *Report) atBarrier() string {
+	d := r.Data
+	where := "etcd.yaml"
+	settings := "etcd.local.dataDir for kubeadm, etcd_data_dir for kubespray"
+	if by := r.Etcd.Runner(); !by.HasManifest() {
+		where = by.Name()
+		settings = "etcd_data_dir for kubespray"
+	}
+
+	text := fmt.Sprintf("%s points to %s, an earlier data directory. A barrier file there keeps etcd from serving old data.", where, d.Barrier)
+	switch {
+	case d.Barrier == "":
+		return ""
+	case d.MovedTo != "":
+		return text + fmt.Sprintf(" The data is in %s. Correct the path, also in the tool that has written %s: %s.", d.MovedTo, where, settings)
+	case slices.ContainsFunc(d.Others, func(o Found) bool { return !barrier.IsAside(o.Path) }):
+		return text + " It is not known which of the other directories has the current data. Find out, and correct the path."
+	}
+	return ""
+}
+
+// correctPath returns the step that corrects the directory in etcd's manifest or unit.
+func (r *Report) correctPath() Step {
+	by := r.Etcd.Runner()
+	switch {
+	case !by.HasManifest() && r.Data.Barrier != "":
+		return Step{Do: DoOn, Arg: by.Command(nodesetup.Show)}
+	case r.Data.MovedTo != "":
+		return Step{Do: DoFixPaths}
+	}
+	return Step{Do: DoOn, Arg: r.openManifest()}
+}
+
+// noBarrier returns a problem if etcd could start at a path that it had before a run.
+func (r *Report) noBarrier() []problem {
+	if len(r.Data.NoBarrier) == 0 {
+		return nil
+	}
+	return []problem{{
+		message: fmt.Sprintf("there is no barrier at %s, where etcd had its data before: if a tool sets that path again, etcd starts with old data or none",
+			notation.List(r.Data.NoBarrier)),
+		steps: []Step{{Do: DoFixPaths}},
+		goal:  decision.ToFixPaths,
+	}}
+}
+
+// staleFiles returns a problem if a backup job may copy old files from a path that etcd had before a run.
+func (r *Report) staleFiles() []problem {
+	if len(r.Data.StaleFiles) == 0 {
+		return nil
+	}
+	return []problem{{
+		message: fmt.Sprintf("a backup job that copies %s gets old data: files that it saves in etcd's pod are now in %s",
+			notation.Some(r.Data.StaleFiles, 3), r.Data.Path),
+		steps: []Step{{Do: DoFixPaths}},
+		goal:  decision.ToFixPaths,
+	}}
+}

@@ -1,0 +1,157 @@
+package topology
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+)
+
+// comeback is a way to bring the quorum back without any loss. Its reasons are clauses.
+type comeback struct {
+	advice
+	possible bool // it may help
+	sure     bool // it brings back enough members, so no restore has to follow
+}
+
+// comeBack searches for stopped members that can restore the quorum.
+func (c *ControlPlane) comeBack() comeback {
+	stopped := slices.DeleteFunc(c.keptIn(Stopped), func(n *Node) bool { // no program would start these members
+		return n.Report.cleared() || n.Report.rejected()
+	})
+	if text := c.rememberFirst(c.running(), stopped, existing(c.hiddenNodes(true))); text != "" {
+		return comeback{advice: saying(text), possible: true}
+	}
+	if a, applies := c.startRefusing(stopped); applies {
+		return comeback{advice: a, possible: true, sure: true}
+	}
+
+	missing := c.Verdict.Quorum - c.running()
+	unstarted := c.neverStarted()
+	stripped := slices.DeleteFunc(c.keptIn(Stopped), func(n *Node) bool { return !n.Report.stripped() })
+
+	var a advice
+	switch {
+	case len(stopped) >= missing:
+		return c.startQuorum(stopped)
+	case len(unstarted) > 0 && len(stopped)+len(unstarted) >= missing:
+		a.Append(start(stopped...), c.startFirst(unstarted))
+	case len(stopped) > 0 && len(c.unreached()) > 0:
+		a.Append(c.stopBlankVoters(), start(stopped...))
+		a.Say(stoppedClauses(stopped)...)
+	case len(stripped) > 0 && len(stopped)+len(stripped) >= missing:
+		a = start(stopped...)
+		a.On(decision.FindFiles, names(stripped)...)
+		a.Then(decision.Status)
+		a.Say(stoppedClauses(stopped)...)
+		a.Sayf("etcd cannot start on %s without the files in %s", list(stripped), nodesetup.KubernetesDir)
+	default:
+		return comeback{}
+	}
+	return comeback{advice: a, possible: true}
+}
+
+// startRefusing returns the advice for a quorum whose members do not start because the data of another member differs.
+func (c *ControlPlane) startRefusing(stopped []*Node) (a advice, applies bool) {
+	quorum := c.Verdict.Quorum
+	refusing := slices.DeleteFunc(c.keptIn(Stopped), func(n *Node) bool { return !inconsistent(n.Report) })
+	beside := c.votersIn(NoLeader, Hanging, NoAnswer)
+	kubeletOff := func(n *Node) bool { return n.Report.kubelet().IsAbsent() }
+	starting := slices.DeleteFunc(slices.Clone(stopped), kubeletOff)
+	off := slices.DeleteFunc(slices.Concat(stopped, c.votersIn(Damaged)), func(n *Node) bool { return !kubeletOff(n) })
+
+	switch {
+	case len(refusing) > 0 && len(beside) == 0 && len(off) > 0 && len(refusing)+len(starting) >= quorum:
+		a.Sayf("%s did not start because the data of another member differs, and may start now: leave %s off until the quorum is back", list(refusing), list(off))
+	case len(refusing) >= quorum && len(beside) > 0:
+		a.On(decision.StopEtcd, names(beside)...)
+		a.Sayf("the data of %s differs from the data of %s, and they do not start while it runs: stop that one first, and the quorum comes back", list(refusing), list(beside))
+	default:
+		return a, false
+	}
+
+	a.On(decision.RestartKubelet, names(refusing)...) // the kubelet would try again only after five minutes
+	a.Then(decision.Status)
+	return a, true
+}
+
+// startQuorum returns the way back if the stopped members complete a quorum.
+func (c *ControlPlane) startQuorum(stopped []*Node) comeback {
+	a := c.askForPeers()
+	a.Append(start(stopped...), wait(decision.Status), createManifests(stopped))
+	a.Say(stoppedClauses(stopped)...)
+
+	doubt := c.doubtAbout(stopped)
+	comesBack := func(n *Node) bool { return n.Report.willStart() }
+	if doubt == "" { // a restore would not remove any other cause
+		comesBack = func(n *Node) bool { return !n.Report.mayEndForData() }
+	}
+
+	started := c.running()
+	for _, n := range stopped {
+		started += oneIf(comesBack(n))
+	}
+	sure := started >= c.Verdict.Quorum
+
+	data, _ := dataClause(stopped)
+	unexplained := slices.ContainsFunc(stopped, func(n *Node) bool { return n.Report.whyStopped() == etcdCrashing })
+	switch {
+	case doubt != "":
+		a.Say("a start may end the outage, but " + doubt)
+	case !sure:
+		a.Say(data + " as far as a check can show, but the error may be about the data")
+	case unexplained:
+		a.Say(data + ": fix the error in the log")
+	default:
+		a.Say(data + ", so no restore is needed")
+	}
+	return comeback{advice: a, possible: true, sure: sure}
+}
+
+// doubtAbout returns a clause if stopped members may lack the cluster's newest data, or "".
+func (c *ControlPlane) doubtAbout(stopped []*Node) string {
+	if text, intact := dataClause(stopped); !intact {
+		return text
+	}
+
+	starting := slices.Concat(stopped, c.runningIn(Serving, NoLeader, Hanging, NoAnswer))
+	revision := newest(starting).Report.Revision()
+	if source, higher := c.dataBeyond(revision); source != "" {
+		return fmt.Sprintf("the members would have revision %d, and %s has revision %d", revision, source, higher)
+	}
+	return ""
+}
+
+// dataBeyond returns a member, a directory or a snapshot with a higher revision, or "". It ignores the directories that a
+// restore has replaced.
+func (c *ControlPlane) dataBeyond(revision int64) (source string, higher int64) {
+	for _, n := range c.votersIn(Stopped, Damaged) {
+		if n.Report.Data.Revision > revision { // the log may also have writes that were never acknowledged
+			return n.Name, n.Report.Data.Revision
+		}
+	}
+	for _, s := range c.directories() {
+		if !s.dir.Replaced && s.dir.Revision > revision {
+			return s.dir.Path + " on " + s.node.Name, s.dir.Revision
+		}
+	}
+	for _, l := range c.Verdict.Snapshots {
+		if l.Err == nil && l.Revision > revision {
+			return l.Path, l.Revision
+		}
+	}
+	return "", 0
+}
+
+// stopBlankVoters returns the advice that keeps members without data from electing a leader that lacks the last writes.
+func (c *ControlPlane) stopBlankVoters() (a advice) {
+	for _, n := range c.votersIn(NoData) {
+		r := n.Report
+		mayVote := r.Data.InUse || r.lastError() != ""
+		if r.waitsForData() && mayVote && !c.inPods() {
+			a.On(decision.StopEtcd, n.Name)
+		}
+	}
+	return a
+}

@@ -1,0 +1,160 @@
+package topology
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+)
+
+// emptied reports whether the node's etcd serves, and the cluster's data was deleted from it. During
+// kubeadm init the data does not exist yet.
+func (r *Report) emptied() bool {
+	return r != nil && r.Health.Serves && r.Health.Emptied && !r.initializing()
+}
+
+// initTime is longer than the time from etcd's manifest to the cluster's configuration in kubeadm init,
+// which waits up to four minutes for the API server. After it, kubeadm init is not assumed to be running.
+const initTime = 6 * time.Minute
+
+// initializing reports whether kubeadm init is running. After kubeadm has stored its configuration in
+// the cluster, it changes kubelet.conf so that the file refers to the certificate that the kubelet
+// renews.
+func (r *Report) initializing() bool {
+	written := cmp.Or(r.component("etcd").Changed, r.Health.Began) // the manifests may not be readable
+	if !r.Role.HasEtcd() {
+		written = r.component("kube-apiserver").Changed
+	}
+	return written != nil && r.Time.Sub(*written) < initTime &&
+		slices.ContainsFunc(r.Certificates, func(c Certificate) bool { return c.ofKubelet() && path.Base(c.File) == "kubelet.conf" })
+}
+
+// anew reports whether an etcd without data has started an empty cluster, as the first member of every
+// kubeadm cluster does. The empty cluster may have the ID of the old one.
+func (r *Report) anew() bool { return r.emptied() && r.Health.Began != nil }
+
+// emptied returns the nodes whose etcd has lost the cluster's data.
+func (c *ControlPlane) emptied() (nodes []*Node) {
+	for i := range c.Nodes {
+		if n := &c.Nodes[i]; n.State == Emptied && !n.Excluded {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// lost applies if etcd serves, and the cluster's data was deleted from it. A member that joins
+// would not bring the data back: it has to come from another source.
+func (c *ControlPlane) lost() *decision.Decision {
+	emptied := c.emptied()
+	if len(emptied) == 0 || c.quorate() {
+		return nil
+	}
+
+	var a advice
+	first := emptied[0].Report
+	if d := first.Data; !first.Etcd.Runner().ByKubelet() && !d.InUse && d.ConsistentIndex > 0 { // a kubelet would have restarted etcd
+		for _, n := range emptied {
+			a.Add(decision.Command, n.Name, cmp.Or(n.Report.Etcd.Runner().Command(nodesetup.Restart), restartKubelet))
+		}
+		a.Sayf("etcd on %s serves an empty cluster instead of its data in %s, which has revision %d. Restart it.", list(emptied), d.Path, max(d.Revision, d.HighestRevision))
+		return a.In(StateLost)
+	}
+
+	back := c.wayBack()
+	if first.anew() {
+		a.Sayf("%setcd on %s found no data, and started an empty cluster at %s.", c.goneClause(), list(emptied), c.clock(*first.Health.Began))
+	} else {
+		a.On(decision.SaveHistory, emptied[0].Name)
+		a.Say("The data of this cluster was deleted from etcd while etcd was running.",
+			"etcd's history still has the keys that were deleted in the last minutes: save a snapshot now, so that undo can restore them.")
+	}
+
+	if back.Goal == decision.ToRestore { // the user's backup can take the place of that snapshot
+		a.Goal = decision.ToRestore
+	}
+	a.Append(back)
+	slices.SortStableFunc(a.Actions, func(x, y decision.Action) int { // each restart can overwrite data, so nothing is more urgent
+		return oneIf(y.Is(decision.StopRestarts)) - oneIf(x.Is(decision.StopRestarts))
+	})
+
+	if len(c.Nodes) > 1 {
+		a.Say("Do not use rejoin until the data is back: it would copy the empty database to other members.")
+	} else if first.anew() {
+		a.Say("If there are other members, add their hosts with --ssh: they may still have the data.")
+	}
+	return a.In(StateLost)
+}
+
+// goneClause returns the claim that the data is gone, or "" if a node has any data.
+func (c *ControlPlane) goneClause() string {
+	kept := slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.HasWrites() })
+	if kept || len(c.reporting((*Report).hasOtherData)) > 0 {
+		return ""
+	}
+	return dataIsGone
+}
+
+const dataIsGone = "The data of this cluster is gone: "
+
+// hasOtherData reports whether the search has found any data besides that of the node's etcd.
+func (r *Report) hasOtherData() bool {
+	return len(r.Data.Others)+len(r.Data.Ignored)+len(r.BackupData) > 0
+}
+
+// source is data of the cluster that no member has.
+type source struct {
+	clause  string
+	actions []decision.Action // that restore it
+}
+
+// otherSources returns the archive and older directories, the best source first.
+func (c *ControlPlane) otherSources() (all []source) {
+	if url := c.archive(); url != "" {
+		all = append(all, source{"the archive has the data: " + url, []decision.Action{{Kind: decision.Plan, Arg: url}}})
+	}
+
+	best := bestSpare(slices.Concat(c.snapshots(), c.sourceDirectories(c.namesBackup())))
+	if best.node == nil {
+		return all
+	}
+	return append(all, source{
+		clause: fmt.Sprintf("%s has older etcd data in %s, at revision %d", best.node.Name, best.dir.Path, best.dir.Revision),
+		actions: []decision.Action{
+			{Kind: decision.SaveOlder, Node: best.node.Name, Arg: best.dir.Path},
+			{Kind: decision.Plan, Arg: best.node.olderSnapshot(best.dir.Path)},
+		},
+	})
+}
+
+// restoreOtherData returns the advice that restores the best data which is not on any member, with a clause for each source.
+func (c *ControlPlane) restoreOtherData() (a advice) {
+	sources := c.otherSources()
+	for _, s := range sources {
+		a.Say(s.clause)
+	}
+	a.Say(clause(c.SearchResult()))
+
+	best := c.BestSnapshot()
+	switch {
+	case len(sources) > 0:
+		a.Actions = sources[0].actions
+	case best == "":
+		a.Then(decision.Plan)
+		a.Say("restore your newest snapshot")
+	default:
+		a.Add(decision.Plan, "", best)
+	}
+
+	for _, n := range c.votersIn(Damaged) {
+		if n.Report.onlyDatabaseDamaged() {
+			a.Sayf("the WAL of %s has later writes, which save --node %[1]s --base adds to a snapshot", n.Name)
+			break
+		}
+	}
+	return a
+}

@@ -1,0 +1,76 @@
+package topology
+
+import (
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+)
+
+const removeForce = "Remove --force-new-cluster from the etcd configuration"
+
+// forced returns a problem if etcd has the flag --force-new-cluster.
+func (r *Report) forced() []problem {
+	if !r.Etcd.ForceNewCluster {
+		return nil
+	}
+	return []problem{{message: "its " + safety.ErrForced.Error(), remedy: removeForce, steps: r.unforce(), sentence: true, restarts: true}}
+}
+
+// unforce returns the steps that remove the flag on a node.
+func (r *Report) unforce() []Step {
+	note := Step{Do: DoNote, Arg: "remove --force-new-cluster from " + r.settings() + ", and then"}
+	by := r.Etcd.Runner()
+	switch {
+	case by.ByController():
+		return []Step{note, {Do: DoStatus}}
+	case by.HasManifest():
+		return []Step{{Do: DoOn, Arg: r.openManifest()}, note, {Do: DoStatus}}
+	default:
+		return []Step{{Do: DoOn, Arg: by.Command(nodesetup.Show)}, note, {Do: DoStatus}}
+	}
+}
+
+// settings names the place of etcd's flags.
+func (r *Report) settings() string {
+	by := r.Etcd.Runner()
+	switch {
+	case by.ByController():
+		return "the StatefulSet"
+	case by.HasManifest():
+		return r.manifestPath()
+	default:
+		return by.Name() + " or the file that it reads"
+	}
+}
+
+// forcedNodes returns the nodes that have the flag, and are not left out.
+func (c *ControlPlane) forcedNodes() []*Node {
+	nodes := c.reporting(func(r *Report) bool { return r.Etcd.ForceNewCluster })
+	return slices.DeleteFunc(nodes, func(n *Node) bool { return n.Excluded })
+}
+
+// CheckNotForced returns an error if a node has --force-new-cluster. Its next start would split a cluster of several members.
+func (c *ControlPlane) CheckNotForced() error {
+	nodes := c.forcedNodes()
+	if len(nodes) == 0 {
+		return nil
+	}
+	return safety.Forced(list(nodes), nodes[0].Report.settings())
+}
+
+// unforceFirst replaces the actions of a decision by the removal of the flag, because almost all actions start an etcd or add a
+// member. The only node of a cluster has no member to lose, and a run has checked the flag at its beginning.
+func (c *ControlPlane) unforceFirst(d decision.Decision) decision.Decision {
+	nodes := c.forcedNodes()
+	if len(nodes) == 0 || len(c.Nodes) == 1 || d.State == StateUnfinished {
+		return d
+	}
+
+	first := nodes[0] // one node at a time, because the change restarts its etcd
+	d.Goal = decision.ByHand
+	d.Actions = byHand(first.Name, first.Report.unforce()...).Actions
+	d.Sayf("On %s, %v: fix that first.", list(nodes), safety.ErrForced)
+	return d
+}

@@ -1,0 +1,446 @@
+package topology
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+)
+
+// hasQuorum applies if the cluster has a quorum. It then only needs a restore if the members have different data.
+func (c *ControlPlane) hasQuorum() *decision.Decision {
+	if !c.quorate() {
+		return nil
+	}
+
+	d := c.withQuorum()
+	d.Say(c.endpointDown())
+	return d
+}
+
+func (c *ControlPlane) withQuorum() *decision.Decision {
+	if len(c.ahead()) > 0 {
+		return c.replaceAhead().In(StateDegraded)
+	}
+	if a, differ := c.differing(); differ {
+		return a.In(StateDegraded)
+	}
+
+	healthy := c.healthyClause()
+	a := saying(healthy + ": no restore needed.")
+	nonMembers := c.nonMembers()
+	switch {
+	case c.full() != nil:
+		a = c.freeSpace(c.full())
+	case len(c.abandonedLearners()) > 0: // no other node can join before the learner is removed or promoted
+		a.Append(c.clearLearners())
+	case c.Verdict.Serving < c.Verdict.Voters:
+		a = c.repair(healthy + ": no restore needed")
+		a.Append(c.bringBack(nonMembers), c.keepOff())
+	case len(nonMembers) > 0, len(c.offNonMembers()) > 0, len(c.reinstalled()) > 0, len(c.hiddenNonMembers()) > 0:
+		a.Append(c.findOut(c.hiddenNonMembers()), c.bringBack(nonMembers))
+		for _, n := range c.reinstalled() {
+			a.Append(c.joinWithKubeadm(n))
+		}
+		a.Append(c.keepOff())
+	case len(c.staleServers()) > 0:
+		a.Append(c.restartStale())
+	case c.hasProblems() && c.noAPIServer():
+		a = saying(healthy + ", but no API server runs.")
+		a.Append(c.fixFindings())
+		a.Say(c.neverWritten())
+		return a.In(StateDown)
+	case c.hasProblems() && c.noneReady():
+		a = saying(healthy + ", but no API server is ready.")
+		a.Append(c.fixFindings())
+	case c.hasProblems():
+		a.Say(c.versionSentences())
+		a.Append(c.fixFindings())
+		if c.isNearlyFull() && a.Only(decision.Save, decision.Etcdctl) { // no other problem needs the user
+			a.Goal = decision.ToCompact
+		}
+	default:
+		return c.allWell()
+	}
+	return a.In(StateDegraded)
+}
+
+// allWell returns the decision for a control plane without a problem.
+func (c *ControlPlane) allWell() *decision.Decision {
+	a := saying(c.healthyClause()+".", c.knownFromKubernetes())
+	a.Append(c.uncompared())
+	a.Say(c.versionSentences(), c.readinessUnknown(), c.cacheUnknown(), c.unreadyWorkers(), c.neverWritten())
+	if c.Verdict.Voters == 2 {
+		a.Say("With two members, the loss of either one stops the cluster: add a third one soon.")
+	}
+
+	state := StateHealthy
+	if c.readinessUnknown() != "" && len(c.readyServers()) == 0 && c.Kubernetes == nil { // no API server is known to serve
+		state = StateUnknown
+	}
+
+	a.Goal = decision.NoChange
+	if n := c.silentAPIServer(); n != nil {
+		a.Append(n.findWhySilent())
+		a.Goal = decision.ByHand
+		return a.In(state)
+	}
+	a.Then(decision.Save)
+	return a.In(state)
+}
+
+// healthyClause counts the members of a cluster with a quorum.
+func (c *ControlPlane) healthyClause() string {
+	v := &c.Verdict
+	if v.Serving < v.Quorum {
+		return fmt.Sprintf("%d of %d members %s known to be healthy, with a leader, so there is a quorum", v.Serving, v.Voters, plural(v.Serving, "is", "are"))
+	}
+	return fmt.Sprintf("%d of %d members healthy", v.Serving, v.Voters)
+}
+
+// neverWritten returns a sentence if the serving members have never stored a key, or "".
+func (c *ControlPlane) neverWritten() string {
+	if c.served() != firstRevision {
+		return ""
+	}
+	return " But etcd has never stored a key. If it had data, all members have lost it." + c.SearchResult()
+}
+
+// quorate reports whether the nodes that answer prove that the cluster has a quorum.
+func (c *ControlPlane) quorate() bool {
+	return c.Verdict.Voters > 0 && (c.Verdict.Serving >= c.Verdict.Quorum || c.follows())
+}
+
+// freeSpace returns the advice that frees space in the databases of all serving members. The leader comes last.
+func (c *ControlPlane) freeSpace(full *Report) advice {
+	problem := fmt.Sprintf("%s: no restore needed, but the database is full, and etcd refuses all writes%s.", c.healthyClause(), full.usage())
+	if ask := c.findOut(c.uninspectedMembers()); len(ask.Actions) > 0 {
+		a := saying(problem, "Each member has to be defragmented, because one full database raises the alarm again.")
+		a.Append(ask)
+		return a
+	}
+
+	var members []*Node
+	for i := range c.Nodes {
+		if n := &c.Nodes[i]; n.Member != nil && (n.State == Serving || c.servesElsewhere(n)) {
+			members = append(members, n)
+		}
+	}
+	leads := func(n *Node) int { return oneIf(n.Report != nil && n.Report.Health.IsLeader) }
+	slices.SortStableFunc(members, func(a, b *Node) int { return cmp.Compare(leads(a), leads(b)) })
+
+	a := advice{Goal: decision.ToCompact}
+	a.Add(decision.Compact, "", strconv.FormatInt(full.Revision(), 10))
+	a.On(decision.Defragment, names(members)...)
+	a.Then(decision.Disarm)
+	a.Say(problem, "Compact it, defragment it, and disarm the alarm.")
+	return a
+}
+
+// uninspectedMembers returns the members that may be running, and that neither a report nor Kubernetes describes. It omits
+// members without a Node, because their kubelets cannot register while etcd refuses writes.
+func (c *ControlPlane) uninspectedMembers() (members []*Node) {
+	for i := range c.Nodes {
+		n := &c.Nodes[i]
+		if n.Member == nil || n.Excluded {
+			continue
+		}
+
+		unasked := n.State == NotAsked && !c.servesElsewhere(n) && !c.unstarted(n) && !c.stale(n)
+		if unasked || n.State == NoReport {
+			members = append(members, n)
+		}
+	}
+
+	return members
+}
+
+// isNearlyFull reports whether a serving member is close to its quota. People get there by disarming the alarm without a compaction.
+func (c *ControlPlane) isNearlyFull() bool {
+	return slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.State == Serving && n.Report.Data.QuotaUse > safety.NearlyFull })
+}
+
+// full returns the report of a serving member whose database is full, or nil.
+func (c *ControlPlane) full() *Report {
+	for _, n := range c.votersIn(Serving) {
+		if n.Report.full() {
+			return n.Report
+		}
+	}
+	return nil
+}
+
+// outdated applies if members or API servers are down only because their certificates have expired. Otherwise, the
+// decision would be about a lost quorum.
+func (c *ControlPlane) outdated() *decision.Decision {
+	var nodes []*Node
+	for i := range c.Nodes {
+		if n := &c.Nodes[i]; n.Report != nil && n.Member != nil && !n.Excluded && n.Report.distrusted() {
+			nodes = append(nodes, n)
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+
+	a := renew(nodes)
+	r := nodes[0].Report
+	if old := r.old(); caExpired(old) {
+		a.Sayf("The certificates on %s are no longer valid: %s. The data is not affected, and no restore is needed.", list(nodes), r.expiredClause(old))
+	} else {
+		a.Sayf("Certificates have expired on %s (%s on %s).", list(nodes), old[0].Name, formatMinute(*old[0].Expires))
+		a.Say("The data is not affected, and no restore is needed: renew the certificates.")
+	}
+	a.Say(r.clockCaveat())
+	return a.In(c.downOrDegraded())
+}
+
+// renew returns the advice that renews the certificates of these nodes.
+func renew(nodes []*Node) (a advice) {
+	for _, n := range nodes {
+		for _, s := range n.Report.renewal() {
+			switch {
+			case s.Do == DoStatus:
+			case s.Do == DoNote && caExpired(n.Report.old()): // all nodes have the same CA
+				a.AppendNew(byHand(n.Name, s))
+			default:
+				a.Append(byHand(n.Name, s))
+			}
+		}
+	}
+	a.Then(decision.Status)
+	return a
+}
+
+// follows reports whether the leader that a member reports proves a quorum, although too few members
+// answered. This is the case if enough other members may be running, because a leader without a quorum
+// steps down within seconds.
+func (c *ControlPlane) follows() bool {
+	leaders := map[string]bool{}
+	for _, n := range c.votersIn(Serving) {
+		leaders[n.Report.Health.Leader] = true
+	}
+	return len(leaders) == 1 && len(c.serving())+len(c.mayServe(true)) >= c.Verdict.Quorum
+}
+
+// servesElsewhere reports whether the node has a member that was not asked, but is ready according to
+// Kubernetes.
+func (c *ControlPlane) servesElsewhere(n *Node) bool {
+	return n.State == NotAsked && n.Member != nil && c.readyInKubernetes(n)
+}
+
+// readyInKubernetes reports whether the node and its etcd pod are ready according to Kubernetes. If a
+// node fails, Kubernetes still reports it as ready for 40 seconds.
+func (c *ControlPlane) readyInKubernetes(n *Node) bool {
+	return n.Ready != nil && *n.Ready && slices.ContainsFunc(c.Kubernetes.Pods, func(p EtcdPod) bool { return p.Node == n.Name && p.Ready })
+}
+
+// hasProblems reports whether there is a finding that the user has to fix. An excluded node, an API server
+// that did not answer every request, and a node that serves but was not asked need no fix.
+func (c *ControlPlane) hasProblems() bool {
+	for _, f := range c.Findings {
+		switch f.Kind {
+		case Excluded, KubernetesPartly, patchesDiffer, dataOfOtherCA:
+		case DataDirDiffers:
+			if len(f.steps) > 0 {
+				return true
+			}
+		case NodeNotAsked:
+			if n := c.Node(f.Node); n == nil || !c.servesElsewhere(n) {
+				return true
+			}
+		default:
+			return true
+		}
+	}
+	return false
+}
+
+// fixFindings returns the advice that fixes the first findings. If no command can fix them, it describes what the user has to decide.
+func (c *ControlPlane) fixFindings() advice {
+	var a advice
+	for _, f := range c.Findings {
+		switch {
+		case len(a.Actions) > 1:
+		case f.Kind == DataDirDiffers && len(a.Actions) > 0: // its steps are the same for every node
+		case f.Kind == NodeNotAsked && !c.servesElsewhere(c.Node(f.Node)):
+			a.Add(decision.Ask, f.Node, cmp.Or(c.addressOf(f.Node), f.Node))
+		default:
+			a.AppendNew(f.fix())
+		}
+	}
+	if len(a.Actions) > 0 {
+		a.Say(c.remedies())
+		return a
+	}
+
+	if slices.ContainsFunc(c.Findings, func(f Finding) bool { return f.Kind == NodeNotReady }) { // the node may have started just now
+		a = wait(decision.Watch)
+		a.Say(c.remedies())
+		return a
+	}
+
+	a.Then(decision.Save)
+	for _, f := range c.Findings {
+		if f.Kind == NodeUnhealthy || f.Kind == KubernetesOther || f.Kind == MembersForgot {
+			a.Say(strings.TrimSuffix("Manual action required: "+f.Message+"; "+f.Resolve, "; ") + ".")
+			return a
+		}
+	}
+	a.Say(c.remedies())
+	return a
+}
+
+// fix returns the advice that fixes a finding. A snapshot does not.
+func (f Finding) fix() advice {
+	steps := slices.DeleteFunc(slices.Clone(f.steps), func(s Step) bool { return s.Do == DoSave })
+	if f.Command != "" {
+		steps = slices.Insert(steps, 0, Step{DoOn, f.Node, f.Command})
+	}
+
+	a := byHand(f.Node, steps...)
+	a.Goal = f.goal
+	return a
+}
+
+// remedies returns the remedies of the findings as sentences.
+func (c *ControlPlane) remedies() string {
+	nodes := map[string][]string{}
+	for _, f := range c.Findings {
+		nodes[f.remedy] = append(nodes[f.remedy], f.Node)
+	}
+
+	var sentences []string
+	for _, remedy := range slices.Sorted(maps.Keys(nodes)) {
+		if remedy != "" {
+			sentences = append(sentences, remedy+" on "+notation.List(slices.Compact(nodes[remedy]))+".")
+		}
+	}
+	if len(nodes[""]) > 0 {
+		sentences = append(sentences, "Fix the remaining problems.")
+	}
+	return strings.Join(sentences, " ")
+}
+
+// unreadyWorkers returns a sentence about the workers that are not ready, or "". They do not affect the state of the control
+// plane, but the command check includes them.
+func (c *ControlPlane) unreadyWorkers() string {
+	k := c.Kubernetes
+	if k == nil || k.Unproven || k.unreadyWorkers == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" But %d %s not ready: run check for the details.", k.unreadyWorkers, plural(k.unreadyWorkers, "worker is", "workers are"))
+}
+
+// addressOf returns the address of a node in Kubernetes, or "".
+func (c *ControlPlane) addressOf(name string) string {
+	if c.Kubernetes == nil {
+		return ""
+	}
+	for _, n := range c.Kubernetes.Nodes {
+		if n.Name == name && len(n.Addresses) > 0 {
+			return n.Addresses[0]
+		}
+	}
+	return ""
+}
+
+// nonMembers returns nodes that are not members but can rejoin, because a restore left them out or they
+// were removed. Nodes without a manifest of etcd are not included, because rejoin needs one.
+func (c *ControlPlane) nonMembers() (nodes []*Node) {
+	for i := range c.Nodes {
+		n := &c.Nodes[i]
+		if n.Member != nil || n.Report == nil || n.Excluded || n.Report.cleared() {
+			continue
+		}
+		switch n.State {
+		case Foreign, Stopped, Damaged, NoData, Hanging, NoLeader:
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// reinstalled returns nodes that are not members and cannot rejoin, because they have no manifest.
+func (c *ControlPlane) reinstalled() (nodes []*Node) {
+	for i := range c.Nodes {
+		n := &c.Nodes[i]
+		if n.Member == nil && !n.Excluded && n.wiped() {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// served returns the highest revision of the serving members.
+func (c *ControlPlane) served() (revision int64) {
+	for _, n := range c.votersIn(Serving) {
+		revision = max(revision, n.Report.Revision())
+	}
+	return revision
+}
+
+// bringBack returns the advice with which these nodes rejoin. If one of them has newer data than the cluster, it saves that data first.
+func (c *ControlPlane) bringBack(nonMembers []*Node) advice {
+	if len(nonMembers) == 0 {
+		return advice{}
+	}
+
+	a := c.publishPeerURL() // first, because save refuses an etcd that hangs
+	a.Sayf("%s %s: bring %s back with rejoin.", list(nonMembers), plural(len(nonMembers), "is not a member", "are not members"), plural(len(nonMembers), "it", "them"))
+	if best := newest(nonMembers); best.Report.Revision() > c.served() {
+		a.Sayf("%s has revision %d, but the serving members only have %d. This can happen after a manual restore.", best.Name, best.Report.Revision(), c.served())
+		a.Append(saveFirst(best))
+	}
+	a.Append(c.rejoin(runningFirst(nonMembers)...))
+	return a
+}
+
+// runningFirst moves the nodes without a kubelet to the end. A rejoin needs the kubelet, which starts the old etcd. That etcd
+// must not find a running peer with which it has a quorum.
+func runningFirst(nodes []*Node) []*Node {
+	rest := slices.Clone(nodes)
+	running := take(&rest, func(n *Node) bool { return n.Report.Kubelet.Running || n.Report.Data.InUse })
+	return append(running, rest...)
+}
+
+func newest(nodes []*Node) *Node {
+	return slices.MaxFunc(nodes, func(a, b *Node) int { return cmp.Compare(a.Report.Revision(), b.Report.Revision()) })
+}
+
+// saveFirst returns the advice that saves the data of a node before it rejoins.
+func saveFirst(n *Node) advice {
+	a := advice{Goal: decision.ToRejoin}
+	a.On(decision.KeepCopy, n.Name)
+	a.Sayf("Save the data of %s first.", n.Name)
+	return a
+}
+
+// knownFromKubernetes returns a sentence with the members whose state is known only from Kubernetes, or "".
+func (c *ControlPlane) knownFromKubernetes() string {
+	var members []string
+	for i := range c.Nodes {
+		if n := &c.Nodes[i]; n.Voter() && c.servesElsewhere(n) {
+			members = append(members, n.Name)
+		}
+	}
+	if len(members) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" The state of %s is known only from Kubernetes: %s not asked.", notation.List(members), plural(len(members), "it was", "they were"))
+}
+
+// readinessUnknown returns a sentence about the running API servers that could not be asked whether they are ready, or "".
+func (c *ControlPlane) readinessUnknown() string {
+	nodes := c.reporting(func(r *Report) bool { return r.APIServer.Ready == nil && r.APIServer.ReadyError != "" })
+	if len(nodes) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" It is not known whether the API server on %s is ready: %s.", list(nodes), nodes[0].Report.APIServer.ReadyError)
+}

@@ -1,0 +1,21 @@
+package topology
+
+import (
+	"fmt"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+)
+
+// renamed returns a problem if the host name has changed. The kubelet's certificate only permits the old name, to which the
+// Node and its volumes belong, too.
+func (r *Report) renamed() []problem {
+	was := r.Kubelet.FormerHostname
+	if was == "" {
+		return nil
+	}
+	return []problem{{
+		message: fmt.Sprintf("the host name has changed from %s to %s, and the kubelet cannot register under the new name", was, r.Hostname),
+		remedy:  "Set the old host name",
+		steps:   commands(fmt.Sprintf("hostnamectl set-hostname %[1]s || hostname %[1]s; %s", hint.Path(was), restartKubelet)),
+	}}
+}

@@ -1,0 +1,333 @@
+package topology
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+)
+
+// A node that could not be asked is hidden. Its etcd may be serving, stopped or destroyed. The verdict
+// has to be true in all three cases, and no step may do harm in any of them.
+
+// hidden reports whether it is unknown if the etcd on the node serves.
+func (c *ControlPlane) hidden(n *Node) bool {
+	switch n.State {
+	case Unreached, NoReport, Unseen, NoAnswer:
+		return true
+	case NotAsked:
+		return !c.unstarted(n)
+	}
+	return false
+}
+
+// hiddenNodes returns the hidden nodes, or only the voters among them.
+func (c *ControlPlane) hiddenNodes(voters bool) (nodes []*Node) {
+	for i := range c.Nodes {
+		if n := &c.Nodes[i]; c.hidden(n) && (n.Voter() || !voters) {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// mayServe returns the nodes whose etcd may serve although it did not answer: the hidden nodes, and those
+// whose etcd runs and timed out. If voters is true, it returns only voters.
+func (c *ControlPlane) mayServe(voters bool) (nodes []*Node) {
+	for i := range c.Nodes {
+		n := &c.Nodes[i]
+		hangs := n.State == Hanging && !n.stuck() && !n.Report.distrusted()
+		selected := n.Voter() || !voters
+		if (c.hidden(n) || hangs) && selected {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// elsewhere returns the evidence that etcd serves with members that were not asked: a member has a
+// leader without a quorum among the nodes that answer, or an API server can read from etcd. It returns
+// "" if there is no such evidence, or if the serving members are a quorum.
+func (c *ControlPlane) elsewhere() string {
+	if c.Verdict.Voters == 0 || len(c.serving()) >= c.Verdict.Quorum || len(c.mayServe(false)) == 0 {
+		return ""
+	}
+
+	if followers := c.serving(); len(followers) > 0 {
+		return fmt.Sprintf("%s %s a leader", notation.List(followers), plural(len(followers), "has", "have"))
+	}
+
+	seen := slices.ContainsFunc(c.Nodes, func(n Node) bool { // by an API server; a learner does not serve one
+		isLearner := n.Member != nil && n.Member.Learner
+		return n.Report != nil && n.Report.Health.Serves && !isLearner
+	})
+	if c.Kubernetes != nil && !c.Kubernetes.Unproven && !c.Kubernetes.emptied && !seen { // else the API server uses that etcd, regardless of its data
+		return "an API server answers"
+	}
+	return ""
+}
+
+// undetermined applies if hidden nodes may serve the cluster or have its data, while the nodes
+// that answer do not. A running node can even serve a cluster that was restored without the other
+// nodes, and the other nodes do not know about it.
+func (c *ControlPlane) undetermined() *decision.Decision {
+	if others := c.runningOthers(); len(others) > 0 {
+		return c.findOutAboutOthers(others).In(StateUnknown)
+	}
+
+	anew := slices.DeleteFunc(c.emptied(), func(n *Node) bool { return !n.Report.anew() })
+	deletedByQuorum := len(anew) < len(c.emptied())
+	if c.quorate() || deletedByQuorum {
+		return nil
+	}
+
+	var a advice
+	if sign := c.elsewhere(); sign != "" {
+		nodes := c.mayServe(false)
+		a.Sayf("%s, so etcd must be up on %s.", strings.ToUpper(sign[:1])+sign[1:], anyOf(nodes))
+		a.Append(c.findOut(nodes))
+		return a.In(StateUnknown)
+	}
+
+	allAnswer := c.lastRestored() != nil && len(c.hiddenNodes(true)) == 0 // so an etcd on another node serves another cluster
+	if len(c.unasked()) > 0 && !allAnswer {
+		nodes := c.hiddenNodes(false)
+		a.Say(doubtSentence(anew, nodes))
+		a.Append(c.findOut(nodes))
+		return a.In(StateUnknown)
+	}
+
+	voters := len(anew) == 0 && c.Verdict.Voters > 0 // else the cluster may have had other members
+	nodes := existing(c.mayServe(voters))
+	hidden := existing(c.hiddenNodes(voters))
+	tooFew := len(anew) == 0 && len(nodes) < c.Verdict.Quorum
+	if len(hidden) == 0 || tooFew {
+		return nil
+	}
+
+	a.Say(doubtSentence(anew, nodes))
+	a.Append(start(slices.DeleteFunc(c.votersIn(Stopped), func(n *Node) bool { return n.Report.cleared() })...))
+	a.Append(c.findOut(nodes))
+	return c.restoreIfGone(a, hidden).In(StateUnknown)
+}
+
+// doubtSentence says what is not known while some nodes may serve. anew has the nodes that have started an empty cluster.
+func doubtSentence(anew, mayServe []*Node) string {
+	if len(anew) == 0 {
+		return "It is not known whether etcd is up."
+	}
+	return fmt.Sprintf("%s %s an empty cluster, but %s may have the data.", list(anew), plural(len(anew), "serves", "serve"), anyOf(mayServe))
+}
+
+// restoreIfGone returns advice that ends with a restore, for the case that hidden nodes never come back.
+func (c *ControlPlane) restoreIfGone(a advice, hidden []*Node) advice {
+	gone := list(hidden) + " " + plural(len(hidden), "is", "are") + " gone permanently, with " + plural(len(hidden), "its disk", "their disks")
+	s := c.Salvage()
+	restore := c.thenRestore(withoutReasons(a), s, "only if "+gone)
+
+	sources := restore.Reasons
+	if s != nil {
+		sources = []string{c.salvageClause(s)}
+	}
+	restore.Reasons = a.Reasons
+	restore.Sayf("If %s: %s.", gone, strings.Join(sources, "; "))
+	return restore
+}
+
+// findOutAboutOthers returns the advice for the nodes of runningOthers.
+func (c *ControlPlane) findOutAboutOthers(others []*Node) (a advice) {
+	a.Sayf("An etcd with the data of another cluster runs on %s, and it is not known whether it serves clients.", list(others))
+	for _, n := range others {
+		a.Append(n.findWhyMute())
+	}
+	a.Append(c.findOut(c.unasked()), c.stopWaiting(others))
+	return a
+}
+
+// runningOthers returns the nodes on which an etcd with the data of another cluster runs and does not
+// answer. It may serve: an etcd that is started on other nodes would then be a second cluster. The
+// result is empty if the last restore left these nodes out, or if a known cluster serves.
+func (c *ControlPlane) runningOthers() (nodes []*Node) {
+	if c.lastRestored() != nil {
+		return nil
+	}
+	if !c.quorate() && len(c.sides())+len(c.emptied()) > 0 {
+		return nil
+	}
+
+	for i := range c.Nodes {
+		n := &c.Nodes[i]
+		separate := n.State == Foreign && (n.Report.Data.ClusterID != c.ClusterID || n.Report.solitary())
+		if !separate || n.Excluded || !n.Report.Data.InUse {
+			continue
+		}
+
+		hasCause := n.Report.distrusted() || n.Report.Data.ShortLog || n.Report.justRestored()
+		if !n.Report.etcd().IsKnown() && !hasCause && c.mayHaveQuorum(n.Report) {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// stopWaiting returns the advice that keeps hanging members of another cluster from finding their quorum next to the one that serves.
+func (c *ControlPlane) stopWaiting(others []*Node) (a advice) {
+	if !c.servesWithoutHidden() || c.inPods() || len(c.unasked()) > 0 {
+		return a
+	}
+	a.Note("only if its log shows that etcd cannot reach its peers: stop it before you repair the network, to avoid a split brain")
+	a.On(decision.StopEtcd, names(others)...)
+	a.Then(decision.Status)
+	return a
+}
+
+// findOut returns the advice after which these hidden nodes can be asked.
+func (c *ControlPlane) findOut(nodes []*Node) advice {
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n *Node) bool {
+		maybeAskedElsewhere := n.State == NotAsked && c.wereAsked()
+		return c.isLeftOut(n) || maybeAskedElsewhere
+	})
+	on := c.elsewhere() != "" && !c.quorate() // some of the nodes at whose address nothing answers must be running
+	otherCA := take(&nodes, func(n *Node) bool { return n.State == NoAnswer && n.Report.Health.OtherCA })
+	mute := take(&nodes, func(n *Node) bool { return n.State == NoAnswer || n.State == Hanging })
+	silent := existing(take(&nodes, func(n *Node) bool { return n.State == Unreached && !on }))
+	unasked := take(&nodes, func(n *Node) bool { return n.State == NotAsked })
+	podless := take(&nodes, func(n *Node) bool { return n.podless })
+
+	a := c.restartForCA(otherCA)
+	for _, n := range mute {
+		a.Append(n.findWhyMute())
+	}
+	if len(nodes) > 0 {
+		a.On(decision.Login, names(nodes)...)
+		a.Sayf("%s could not be asked, so the state of etcd there is unknown: fix that first.", list(nodes))
+		if last := c.lastRestored(); last != nil && slices.ContainsFunc(nodes, func(n *Node) bool { return n.Member == nil }) {
+			a.Sayf("Nodes that were excluded from restore %s may still serve the old data.", last.Decision)
+		}
+	}
+
+	a.Append(c.askToo(unasked))
+	if len(podless) > 0 {
+		a.Append(c.askOverSSH(podless))
+		a.Sayf("No helper pod starts on %s, so the state of etcd there is unknown: connect over ssh.", list(podless))
+	}
+
+	// A node without a complete report may know that a restore has left the silent nodes out. A hanging etcd may wait for them.
+	askFirst := len(otherCA)+len(nodes)+len(unasked)+len(podless) > 0 || slices.ContainsFunc(mute, func(n *Node) bool { return n.State == NoAnswer })
+	switch {
+	case len(silent) > 0 && (!askFirst || c.quorate()):
+		a.Append(c.powerOn(silent))
+	case len(nodes) > 0:
+		a.Then(decision.Status)
+	}
+	return a
+}
+
+// findWhyMute returns the advice that shows why a running etcd does not answer.
+func (n *Node) findWhyMute() (a advice) {
+	why := n.Report.etcd().Why()
+	switch {
+	case n.Report.Etcd.Error != "":
+		a = n.findManifest()
+		a.Then(decision.Status)
+		a.Sayf("etcd on %s does not answer, and no longer has a manifest: put the manifest back.", n.Name)
+	case n.Report.whyStopped().explainsHanging():
+		a = n.start()
+		a.Then(decision.Status)
+		a.Sayf("On %s, %s.", n.Name, n.Report.causeClause(n.Report.whyStopped()))
+	case n.State == NoAnswer:
+		a = showLogs(n)
+		a.Sayf("etcd on %s is running, but could not be asked: %s.", n.Name, why)
+	default:
+		a = showLogs(n)
+		a.Sayf("etcd on %s is running, but does not answer: %s.", n.Name, why)
+	}
+	return a
+}
+
+// unasked returns the hidden nodes that may be running. A restore does not leave them out before they
+// were asked.
+func (c *ControlPlane) unasked() []*Node {
+	return slices.DeleteFunc(c.hiddenNodes(false), func(n *Node) bool { return n.State == Unreached || n.Excluded })
+}
+
+// unreached returns the nodes at whose addresses nothing answers, and that may be powered on.
+func (c *ControlPlane) unreached() []*Node {
+	return slices.DeleteFunc(c.hiddenNodes(false), func(n *Node) bool { return n.State != Unreached || n.Excluded || c.isLeftOut(n) })
+}
+
+// isLeftOut reports whether a node that does not answer may be one that the last restore left out. Such
+// a node must not start.
+func (c *ControlPlane) isLeftOut(n *Node) bool {
+	last := c.lastRestored()
+	if last != nil && len(last.LeftOut) == 0 && !c.knowsMembers() { // it may be a member with the only data
+		return false
+	}
+	mayBeRestored := last != nil || len(c.unreadRuns()) > 0
+	return n.Member == nil && n.State == Unreached && mayBeRestored
+}
+
+// hiddenNonMembers returns the hidden nodes that are not members and are not known to have old data.
+func (c *ControlPlane) hiddenNonMembers() []*Node {
+	off := c.offNonMembers()
+	return slices.DeleteFunc(c.hiddenNodes(false), func(n *Node) bool {
+		accountedFor := n.Member != nil || n.Excluded || n.State == NotAsked
+		return accountedFor || c.isLeftOut(n) || slices.Contains(off, n.Name)
+	})
+}
+
+// wereAsked reports whether the members without a node may all be on machines that were asked at other
+// addresses and did not send a report.
+func (c *ControlPlane) wereAsked() bool {
+	var members, machines int
+	sameAddresses := len(c.unmatchedSilentNodes()) == 0 && slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Report != nil })
+	for _, n := range c.Nodes {
+		switch {
+		case n.Member != nil && n.Host == "":
+			members++
+		case n.bare && sameAddresses: // it would have the address of its member
+		case n.Member == nil && n.Host != "" && n.Report == nil:
+			machines++
+		}
+	}
+	return members > 0 && machines >= members
+}
+
+// whereabouts returns the address of a node, or its name if the address is not known.
+func (c *ControlPlane) whereabouts(n *Node) string {
+	if n.Member != nil {
+		if host := address(n.Member); host != "" {
+			return host
+		}
+	}
+	return cmp.Or(c.addressOf(n.Name), n.Name)
+}
+
+// powerOn returns the advice for nodes at whose address nothing answers.
+func (c *ControlPlane) powerOn(silent []*Node) (a advice) {
+	is := plural(len(silent), "it is", "they are")
+	it := plural(len(silent), "it", "them")
+	text := fmt.Sprintf("%s %s not answer: power %s on, if %s off", list(silent), plural(len(silent), "does", "do"), it, is)
+
+	// As long as another member answers, an etcd on an empty disk takes over the vote of the old one, without its writes.
+	if c.Verdict.Serving < c.Verdict.Quorum {
+		a.Note("power on " + list(silent) + " with " + plural(len(silent), "its old disk", "their old disks") + ", if " + is + " off, then")
+		a.Then(decision.Status)
+		a.Say(text+".", "Do not start etcd there on new disks: that would silently lose writes.")
+		return a
+	}
+
+	a.Note("power on " + list(silent) + ", if " + is + " off, then")
+	a.Then(decision.Status)
+	removable := slices.DeleteFunc(slices.Clone(silent), func(n *Node) bool { return n.Member == nil || c.readyInKubernetes(n) })
+	if len(removable) == 0 {
+		a.Say(text + ".")
+		return a
+	}
+	a.Append(removeIfGone(removable))
+	a.Sayf("%s; or if %s gone permanently, remove %s.", text, is, it)
+	return a
+}

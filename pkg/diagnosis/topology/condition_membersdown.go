@@ -1,0 +1,287 @@
+package topology
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+)
+
+// repair returns the advice for members that do not serve while the other members have a quorum. Its first sentence begins with lead.
+func (c *ControlPlane) repair(lead string) advice {
+	cleared := func(n *Node) bool { return n.Report.cleared() }
+	stopped := slices.DeleteFunc(c.keptIn(Stopped), cleared)
+	lost := slices.DeleteFunc(c.keptIn(NoData, Damaged, Foreign, NoEtcd), cleared)
+	lost = append(lost, take(&stopped, func(n *Node) bool { return n.Report.rejected() || n.Report.wentBack() })...)
+	hanging := c.keptIn(Hanging)
+	lost = append(lost, take(&hanging, (*Node).stuck)...)
+	lost = append(lost, take(&hanging, c.refusesLeader)...)
+
+	a := c.replaceLost(lost)
+	a.Append(startAgain(stopped))
+	if len(stopped) > 0 && len(a.Actions) == 0 { // their kubelets start them
+		a.Append(wait(decision.Watch))
+	}
+	a = inOneSentence(lead, a)
+
+	if odd := c.keptIn(NoLeader); len(odd) > 0 {
+		a.Append(showLogs(odd...))
+		a.Sayf("%s %s not participating in the cluster.", list(odd), plural(len(odd), "is", "are"))
+	}
+	if closed := c.keptIn(Unread); len(closed) > 0 {
+		a.Append(inspect(closed))
+		a.Sayf("The data of %s cannot be read: find out why.", list(closed))
+	}
+	for _, n := range c.keptIn(Bare, Stopped, NoData, Damaged, Foreign, NoEtcd) {
+		if n.State == Bare || cleared(n) {
+			a.Append(c.joinWithKubeadm(n))
+		}
+	}
+
+	a.Append(c.startFirst(c.neverStarted()))
+
+	unknown := slices.DeleteFunc(c.mayServe(true), func(n *Node) bool { return c.servesElsewhere(n) || c.refusesLeader(n) })
+	a.Append(c.findOut(append(c.hiddenNonMembers(), unknown...)))
+	a.Append(c.removeExcluded())
+	return a
+}
+
+// removeExcluded returns the advice for failed members that the user has excluded. They still count for the quorum.
+func (c *ControlPlane) removeExcluded() advice {
+	failed := c.votersIn(Bare, Stopped, NoData, Damaged, Foreign, NoEtcd, NoLeader, Hanging, Unread)
+	failed = append(failed, slices.DeleteFunc(c.votersIn(NotAsked), func(n *Node) bool { return !c.unstarted(n) })...)
+	failed = append(failed, slices.DeleteFunc(c.votersIn(Unreached), func(n *Node) bool { return !n.destroyed })...)
+	excluded := take(&failed, func(n *Node) bool { return n.Excluded })
+	if len(excluded) == 0 {
+		return advice{}
+	}
+
+	a := removeIfGone(excluded)
+	a.Sayf("You have excluded %s, but etcd still counts %s for the quorum.", list(excluded), plural(len(excluded), "it", "them"))
+	return a
+}
+
+// replaceLost returns the advice for members whose data cannot be used, with a clause.
+func (c *ControlPlane) replaceLost(lost []*Node) advice {
+	a := c.rejoin(lost...)
+	if len(lost) > 0 {
+		a.Say("replace " + list(lost))
+	}
+	return a
+}
+
+// rejoin returns the advice that gives nodes the data of the other members.
+func (c *ControlPlane) rejoin(nodes ...*Node) advice { return c.rejoinAs(decision.Rejoin, nodes) }
+
+// rejoinAs is like rejoin, with another kind of action. A node needs a manifest of etcd, and a running kubelet if it has one.
+func (c *ControlPlane) rejoinAs(kind decision.Kind, nodes []*Node) (a advice) {
+	for _, n := range nodes {
+		a.Append(c.publishPeerURL())
+		if n.Report != nil && n.Report.Etcd.Error != "" {
+			a.Append(n.findManifest())
+		}
+		if n.Report != nil && !n.Report.Kubelet.Running && !n.Report.Bare() {
+			a.Append(n.startKubelet())
+		}
+		a.On(kind, n.Name)
+	}
+	a.Goal = decision.ToRejoin
+	return a
+}
+
+// startKubelet returns the advice after which the kubelet of a node runs, and its container runtime.
+func (n *Node) startKubelet() (a advice) {
+	if n.Report.whyNoPods().needsFix() {
+		a.On(decision.FixKubelet, n.Name)
+		return a
+	}
+
+	if n.Report.Runtime.Error != "" {
+		a.On(decision.StartRuntime, n.Name)
+	}
+	a.On(decision.StartKubelet, n.Name)
+	return a
+}
+
+// startAgain returns the advice for stopped members with readable data, with clauses.
+func startAgain(stopped []*Node) advice {
+	if len(stopped) == 0 {
+		return advice{}
+	}
+
+	a := start(stopped...)
+	if a.Has(decision.FindManifest, decision.FixKubelet, decision.FixEtcd, decision.ShowLog) {
+		a.Then(decision.Status)
+	}
+	for _, n := range stopped {
+		a.Append(n.rejoinIfData())
+	}
+	a.Append(createManifests(stopped))
+
+	a.Say(stoppedClauses(stopped)...)
+	data, _ := dataClause(stopped)
+	a.Say(data)
+	return a
+}
+
+// rejoinIfData returns the last resort for a member that may crash because of its data.
+func (n *Node) rejoinIfData() (a advice) {
+	if !n.Report.mayEndForData() {
+		return a
+	}
+
+	condition := "only if the cause is not a setting of " + n.Name
+	if n.Report.Etcd.Runner().ByController() {
+		condition = "if the cause is not a setting of the StatefulSet"
+	}
+	a.Note(condition)
+	a.On(decision.GiveUp, n.Name)
+	return a
+}
+
+// printJoin prints the command with which a machine joins the control plane. It repeats the upload, because kubeadm asks
+// the node's own API server, and gives up if that is starting and denies all requests.
+const printJoin = `sh -c 'until output=$(kubeadm init phase upload-certs --upload-certs); do sleep 5; done; ` +
+	`kubeadm token create --print-join-command --certificate-key $(echo "$output" | tail -n 1)'`
+
+// joinWithKubeadm returns the advice that joins a reinstalled or reset machine with kubeadm. A host of etcd rejoins instead,
+// because kubeadm only joins nodes of Kubernetes.
+func (c *ControlPlane) joinWithKubeadm(n *Node) (a advice) {
+	if c.onOwnHost(n) {
+		a.Note("install etcd on " + n.Name + ", with its certificates, then")
+		a.On(decision.Rejoin, n.Name)
+		a.Sayf("%s was reinstalled or reset: install etcd there again, and bring it back with rejoin.", n.Name)
+		return a
+	}
+
+	var removed []string
+	if n.Report.stripped() {
+		a.On(decision.FindFiles, n.Name)
+		a.Then(decision.Status)
+		a.Note("only if there is no copy")
+		a.Add(decision.Command, n.Name, stopKubelet) // kubeadm needs its port
+	}
+
+	if n.Member != nil {
+		a.Append(removeMembers(n))
+		removed = append(removed, "its member")
+	}
+	if c.mayHaveNode(n) {
+		a.Append(c.deleteNode(n.Name))
+		removed = append(removed, "its Node")
+	}
+	if n.State != Bare && !n.Report.Data.Missing { // kubeadm requires an empty directory
+		dir := n.Report.Data.Path
+		a.Add(decision.Command, n.Name, "mv -n "+hint.Path(dir+"/member")+" "+hint.Path(dir+"-of-old-member"))
+	}
+
+	a.Add(decision.Command, cmp.Or(c.withServer(), c.votersIn(Serving)[0]).Name, printJoin)
+	a.Note("then run the command that it printed")
+	a.Add(decision.Command, n.Name, "kubeadm join ...")
+
+	first := ""
+	if len(removed) > 0 {
+		first = "remove " + notation.List(removed) + ", and "
+	}
+	a.Sayf("%s: %sjoin it with kubeadm.", n.wipedClause(), first)
+	return a
+}
+
+// removeMembers returns the advice that removes the members of these nodes.
+func removeMembers(nodes ...*Node) (a advice) {
+	for _, n := range nodes {
+		a.Add(decision.Remove, n.Name, n.Member.ID)
+	}
+	return a
+}
+
+// removeIfGone returns the last resort for members that may come back.
+func removeIfGone(nodes []*Node) (a advice) {
+	a.Note("only if " + list(nodes) + " " + plural(len(nodes), "is", "are") + " gone permanently")
+	a.Append(removeMembers(nodes...))
+	return a
+}
+
+// askToo returns the advice for members whose nodes were not asked.
+func (c *ControlPlane) askToo(others []*Node) (a advice) {
+	unknown := slices.Clone(others)
+	stale := take(&unknown, c.stale)
+	if len(unknown) > 0 {
+		a = c.askOverSSH(unknown)
+		if c.inPods() {
+			a.Sayf("The StatefulSet has no pod for %s: if it was scaled down, scale it up again.", list(unknown))
+		} else {
+			a.Sayf("%s %s not asked: add %s with --ssh.", list(unknown), plural(len(unknown), "was", "were"), plural(len(unknown), "it", "them"))
+		}
+	}
+
+	// A member has no Node after a restore of a snapshot from before it joined. It may be healthy, so its removal is the last resort.
+	if len(stale) > 0 {
+		a.On(decision.RestartKubelet, names(stale)...)
+		a.Append(removeIfGone(stale))
+		a.Sayf("Kubernetes has no node for %s: if the machine is running, restart its kubelet, which registers the node.", list(stale))
+	}
+	return a
+}
+
+// askOverSSH returns the advice to repeat the diagnosis with these nodes.
+func (c *ControlPlane) askOverSSH(nodes []*Node) (a advice) {
+	var addresses []string
+	for _, n := range nodes {
+		addresses = append(addresses, c.whereabouts(n))
+	}
+	a.Add(decision.Ask, strings.Join(names(nodes), " "), strings.Join(addresses, " "))
+	return a
+}
+
+// start returns the advice that removes the cause for which each member has stopped, or shows it.
+func start(stopped ...*Node) (a advice) {
+	for _, n := range stopped {
+		if !n.Excluded {
+			a.Append(n.start())
+		}
+	}
+	return a
+}
+
+func (n *Node) start() (a advice) {
+	r := n.Report
+	switch why := r.whyStopped(); why {
+	case diskIsFull:
+		a.On(decision.ShowDiskUse, n.Name)
+	case runtimeMasked, runtimeCrashing, runtimeStopped, kubeletMasked, kubeletCrashing, kubeletStopped:
+		a = n.startKubelet()
+		if r.kubelet().IsUnknown() && r.Etcd.Error != "" { // the kubelet may be running already
+			a.Append(n.findManifest())
+		}
+	case manifestUnusable:
+		a = n.findManifest()
+	case kubeletRetrying, aboutToStart:
+	case kubeletOverlook, etcdStopped:
+		a.On(decision.StartEtcd, n.Name)
+	default:
+		if r.Etcd.Runner().ByController() { // the fix is in the StatefulSet, and not on a node
+			return showLogs(n)
+		}
+		a.On(decision.FixEtcd, n.Name)
+	}
+	return a
+}
+
+// willStart reports whether a stopped member starts without a fix by the user.
+func (r *Report) willStart() bool {
+	why := r.whyStopped()
+	return !why.needsFix() && why != etcdStopped
+}
+
+// wipedClause says why a node has to join with kubeadm.
+func (n *Node) wipedClause() string {
+	if n.Report.stripped() {
+		return n.Name + " has lost its files in " + nodesetup.KubernetesDir
+	}
+	return n.Name + " was reinstalled or reset"
+}

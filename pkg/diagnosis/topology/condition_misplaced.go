@@ -1,0 +1,118 @@
+package topology
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+)
+
+// misplaced applies if etcd's manifest names the wrong directory. Either the directory is not in a
+// volume of the node, as after a change of --data-dir alone. Or it contains the data from before the
+// last restore, as after an old manifest was put back, or the barrier that has replaced that data. The data of the cluster is still in its old
+// place.
+func (j nodeJudge) misplaced() (Advice, bool) {
+	text := j.misplacement()
+	if text == "" {
+		return Advice{}, false
+	}
+	steps := []Step{j.correctPath()}
+	if j.Health.Serves {
+		steps = append([]Step{{Do: DoSave}}, steps...)
+	}
+	return advise(j.state(), "On this node, "+text, steps...)
+}
+
+// misplacement returns which directory is wrong and what to do, or "".
+func (r *Report) misplacement() string {
+	first := ""
+	if r.Health.Serves {
+		first = " The data that etcd has written since then is not there: save it first if you need it."
+	}
+
+	others := r.Data.Others
+	switch {
+	case r.Data.Barrier != "":
+		return r.atBarrier()
+	case r.beforeRestore():
+		return fmt.Sprintf("etcd.yaml points to %s, but since restore %s the data is in %s.%s Correct the path in etcd.yaml, unless you went back to the old data on purpose.",
+			r.Data.Path, r.Restored.Run, r.Restored.DataDir, first)
+	case r.Etcd.StorageError == "":
+		return ""
+	case len(others) > 0:
+		return fmt.Sprintf("etcd does not keep its data on the node: %s. There is etcd data in %s, at revision %d.%s Correct --data-dir or the volume in etcd.yaml.",
+			r.Etcd.StorageError, others[0].Path, others[0].Revision, first)
+	}
+	return fmt.Sprintf("etcd does not keep its data on the node: %s.%s Correct --data-dir or the volume in etcd.yaml.", r.Etcd.StorageError, first)
+}
+
+// beforeRestore reports whether etcd's manifest names a directory that is empty or older than the last
+// restore, although the restored data still exists.
+func (r *Report) beforeRestore() bool {
+	last := r.Restored
+	d := r.Data
+	otherPath := last != nil && last.DataDir != "" && last.DataDir != d.Path
+	pathKnown := r.Etcd.Error == "" && !d.Assumed
+	if !otherPath || !pathKnown {
+		return false
+	}
+
+	olderData := d.ClusterID != "" && d.ClusterID != last.ClusterID && d.Began != nil && d.Began.Before(last.Time)
+	return d.Missing || olderData
+}
+
+func (r *Report) openManifest() string { return "vi " + r.manifestPath() }
+
+// manifestPath returns the path of etcd's manifest, quoted for a shell.
+func (r *Report) manifestPath() string {
+	return hint.Path(r.Manifests.Path + "/" + cmp.Or(r.component("etcd").File, "etcd.yaml"))
+}
+
+// misplaced applies if a manifest of etcd names the wrong directory.
+func (c *ControlPlane) misplaced() *decision.Decision {
+	var nodes []*Node
+	for i := range c.Nodes {
+		if n := &c.Nodes[i]; n.Report != nil && !n.Excluded && n.Report.misplacement() != "" {
+			nodes = append(nodes, n)
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+
+	var a advice
+	if slices.ContainsFunc(nodes, func(n *Node) bool { return n.Report.Health.Serves }) {
+		a.Then(decision.Save)
+	}
+	for _, n := range nodes {
+		correction := byHand(n.Name, n.Report.correctPath())
+		if correction.Has(decision.FixPaths) {
+			correction.Goal = decision.ToFixPaths
+		}
+		a.AppendNew(correction) // fix-paths is for all nodes
+	}
+	a.Then(decision.Status)
+	a.Sayf("On %s, %s", list(nodes), nodes[0].Report.misplacement())
+	return a.In(c.downOrDegraded())
+}
+
+// olderAtUpgrade returns a problem if kubeadm's configuration leads to other data than the manifest, as after a restore by hand.
+func (r *Report) olderAtUpgrade() []problem {
+	d := r.Data
+	if d.UpgradeData == "" {
+		return nil
+	}
+	return []problem{{
+		message: fmt.Sprintf("the next upgrade may start etcd on the older data in %s, because kubeadm-config does not name %s", d.UpgradeData, d.Path),
+		remedy:  "Correct kubeadm-config, or the next upgrade may use older data",
+		steps: []Step{
+			{Do: DoNote, Arg: fmt.Sprintf("if kubeadm's patches name %s, move %s away; otherwise set etcd.local.dataDir to %[1]s", d.Path, d.UpgradeData)},
+			{Do: DoOn, Arg: r.Setup.Kubectl(editKubeadmConfig)},
+		},
+	}}
+}
+
+// editKubeadmConfig contains the arguments of kubectl that open kubeadm's configuration.
+const editKubeadmConfig = "-n kube-system edit configmap kubeadm-config"

@@ -1,0 +1,110 @@
+package topology
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+)
+
+// isOnlyMember reports whether a machine has the data of the cluster's only member. If its peer URL differs from the listed
+// one, its address has changed, as on kind after a restart of Docker. No other member can be meant by either URL.
+func (c *ControlPlane) isOnlyMember(n *Node) bool {
+	isOther := func(o Node) bool { return o.Member != nil && o.Member != n.Member }
+	ownData := n.Report.solitary() && n.Report.Data.MemberID == n.Member.ID
+	return ownData && !c.inPods() && !slices.ContainsFunc(c.Nodes, isOther)
+}
+
+// newAddress returns the finding about the peer URL of the only member, with its repair. The finding does not block a
+// restore, which takes the URL from the manifest.
+func (c *ControlPlane) newAddress(n *Node, f Finding) Finding {
+	f.Blocks = false
+	f.Resolve = "no other member can join until the member list and etcd's certificates have the new address"
+	if n.Report.hasWrongAddress() {
+		f.Resolve = "the machine does not have the first address: correct etcd's flags"
+	}
+	if n.State != Serving {
+		return f
+	}
+
+	f.remedy = "Give etcd its new address"
+	for _, k := range n.Report.Certificates { // first, because the finding ends with the update of the member
+		if k.LacksHost == "" {
+			continue
+		}
+		k.ExtraHosts = k.otherHosts(n.Member)
+		for _, s := range n.Report.recreation(k) {
+			s.Node = n.Name
+			f.steps = append(f.steps, s)
+		}
+	}
+
+	f.steps = append(f.steps, memberUpdate(n, n.Report.Etcd.PeerURLs))
+	if !c.storesNames() {
+		f.steps = append(f.steps, Step{Do: DoNote, Arg: "etcd 3.5.1 to 3.5.19 keeps the old URL in its database until a restore, so this may still show it"})
+	}
+	f.steps = append(f.steps, Step{Do: DoStatus})
+	return f
+}
+
+// otherHosts returns the extra hosts of a certificate, without those at which a member was.
+func (c Certificate) otherHosts(was *Member) []string {
+	return slices.DeleteFunc(slices.Clone(c.ExtraHosts), func(host string) bool {
+		return slices.ContainsFunc(was.PeerURLs, func(url string) bool { return hostOf(url) == host })
+	})
+}
+
+// memberUpdate returns the step that stores other peer URLs for the member of a node.
+func memberUpdate(n *Node, urls []string) Step {
+	return Step{DoEtcdctl, n.Name, "member update " + hint.Path(n.Member.ID) + " --peer-urls " + hint.Path(strings.Join(urls, ","))}
+}
+
+// hasWrongAddress reports whether etcd cannot listen on an address that its member never had. The flags are then the cause,
+// and not a change of the machine.
+func (r *Report) hasWrongAddress() bool {
+	address := r.lostAddress()
+	at := slices.IndexFunc(r.Data.Members, func(m Member) bool { return m.ID == r.Data.MemberID })
+	if address == "" || at < 0 || onLoopback(r.Data.Members[at].PeerURLs) {
+		return false
+	}
+	return !slices.ContainsFunc(r.Data.Members[at].PeerURLs, func(url string) bool { return hostOf(url) == address })
+}
+
+// addressSteps returns the advice for an address that the machine does not have.
+func (r *Report) addressSteps() []Step {
+	fix := "give the machine its old address, or follow `" + hint.Help("address-changed").String() + "`"
+	if r.hasWrongAddress() {
+		fix = "replace " + r.lostAddress() + " in " + r.etcdSettings() + " with the machine's address"
+	}
+	return fixThen("ip -brief address", fix)
+}
+
+// addressChanged applies if members cannot listen. Other data would not change that.
+func (c *ControlPlane) addressChanged() *decision.Decision {
+	nodes := c.reporting(func(r *Report) bool { return r.lostAddress() != "" })
+	if len(nodes) == 0 || c.inPods() {
+		return nil
+	}
+
+	var a advice
+	for _, n := range nodes {
+		a.AppendNew(byHand(n.Name, n.Report.addressSteps()...))
+	}
+	a.Then(decision.Status)
+	a.Say(onEach(nodes, (*Report).addressClause)...)
+	a.Say("A restore alone does not help.")
+	return a.In(c.downOrDegraded())
+}
+
+// addressChanged returns the advice for a node whose etcd cannot listen.
+func (j nodeJudge) addressChanged() (Advice, bool) {
+	if j.lostAddress() == "" {
+		return Advice{}, false
+	}
+	return advise(StateDown, j.addressClause()+".", append(j.addressSteps(), Step{Do: DoStatus})...)
+}
+
+func (r *Report) addressClause() string {
+	return "etcd cannot listen on " + r.lostAddress() + ", because the machine does not have that address"
+}

@@ -1,0 +1,32 @@
+package topology_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
+)
+
+// TestOnlyNewMachines checks that machines without a control plane prove nothing about the cluster.
+func TestOnlyNewMachines(t *testing.T) {
+	t.Parallel()
+	for _, first := range []string{"reinstalled", "reset, cp1 empty"} {
+		for _, others := range []string{"not asked", "off", "without a login", "reinstalled"} {
+			for _, api := range []string{"all well", "no API", "unauthorized"} {
+				text := fmt.Sprintf("cp1 %s, cp2 cp3 %s, %s", first, others, api)
+				input := topologytest.Situation(t, 3, text)
+				if r := input.Answers[0].Report; r != nil {
+					r.Etcd = topology.Etcd{Error: r.Etcd.Error} // no manifest names the members
+				}
+				v := newPlane(t, input, topology.Choice{}).Verdict
+				rebuilds := slices.Contains(v.Steps, topology.Step{Do: topology.DoRebuild})
+				knowsOthers := api == "all well" || others == "off" || others == "without a login"
+				if v.State != topology.StateUnknown || len(v.Steps) == 0 || rebuilds == knowsOthers {
+					t.Errorf("%s\n  %s: %s\n  %q", text, v.State, v.Message, words(v.Steps))
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,32 @@
+package topology
+
+import "github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+
+// otherCAAdvice explains why a running etcd refuses valid certificates, and what to do.
+const otherCAAdvice = "etcd reads its CA certificate only when it starts. If that was replaced since, restart etcd and the API servers. " +
+	"Members with different CAs do not connect, so the quorum may be lost until most of them have restarted. " +
+	"To save a snapshot first, give the old client certificate and its key to the separate program etcdctl-snapshot-x."
+
+// otherCANote is the condition for the restart.
+const otherCANote = "only when all hosts have the new CA certificate, and certificates that it has signed"
+
+// restartForCA returns the advice for nodes whose etcd trusts another CA than the one on their disks. It restarts the API servers
+// of the nodes without etcd, too, because they also keep the old CA.
+func (c *ControlPlane) restartForCA(nodes []*Node) (a advice) {
+	if len(nodes) == 0 {
+		return a
+	}
+	a.Sayf("etcd on %s is running, but refuses the valid certificates on its disk. %s", list(nodes), otherCAAdvice)
+
+	for _, n := range c.withClients() {
+		if n.isClient() && !n.Report.Health.Serves {
+			nodes = append(nodes, n)
+		}
+	}
+	a.Note(otherCANote)
+	for _, n := range nodes {
+		a.Append(byHand(n.Name, n.Report.restart()...))
+	}
+	a.Then(decision.Status)
+	return a
+}

@@ -1,0 +1,146 @@
+package topology
+
+import (
+	"fmt"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+	"github.com/etcd-restore/etcd-restore/pkg/host/layout"
+)
+
+// distribution returns the distribution that manages the node's etcd.
+func (r *Report) distribution() (layout.Distribution, bool) {
+	if r == nil || r.Layout == nil {
+		return layout.Distribution{}, false
+	}
+	return layout.Named(r.Layout.Name)
+}
+
+// ran reports whether a node has this layout. Reports of older versions have no layout.
+func (r *Report) ran(name string) bool { return r != nil && r.Layout != nil && r.Layout.Name == name }
+
+// otherLayout returns the advice for an etcd that neither kubeadm's manifest nor a known unit runs.
+func (j nodeJudge) otherLayout() (Advice, bool) {
+	if a, is := j.managed(); is {
+		return a, true
+	}
+	return j.strange()
+}
+
+// managed returns the advice for an etcd that a distribution manages. This program does not start, stop
+// or restore it.
+func (j nodeJudge) managed() (Advice, bool) {
+	d, is := j.distribution()
+	switch {
+	case !is:
+		return Advice{}, false
+	case j.Layout.Database != "":
+		return advise(StateUnknown, fmt.Sprintf("%s stores its objects in %s here, not in etcd, so there is no snapshot to save. To back up that database, see %s", d.Name, j.Layout.Database, d.Backup()))
+	case j.Health.Serves:
+		return advise(StateHealthy, fmt.Sprintf("%s manages etcd here, and etcd is healthy. To restore it, see %s", d.Name, d.Docs), Step{Do: DoSave})
+	case d.Save == "":
+		return advise(StateUnknown, fmt.Sprintf("%s manages etcd here, and this program cannot query etcd: %s. See %s", d.Name, j.whyNot(), d.Docs))
+	}
+	return advise(StateUnknown, fmt.Sprintf("%s manages etcd here, and this program cannot query etcd: %s. Its own command saves a snapshot; to restore one, see %s", d.Name, j.whyNot(), d.Docs), commands(d.Save)...)
+}
+
+// whyNot returns why an etcd does not serve.
+func (r *Report) whyNot() string {
+	switch {
+	case r.Etcd.Error != "":
+		return r.Etcd.Error
+	case r.Health.Error != "":
+		return r.Health.Error
+	}
+	return "it has no leader"
+}
+
+// strange returns the advice for a machine on which no known program runs etcd. It contains no command
+// that changes anything.
+func (j nodeJudge) strange() (Advice, bool) {
+	switch {
+	case j.ran(layout.Worker):
+		return advise(StateUnknown, "This machine has a kubelet, but no control-plane components: log in to a control-plane node.")
+	case !j.ran(layout.Unknown):
+		return Advice{}, false
+	case j.Health.Serves:
+		return advise(StateUnknown, fmt.Sprintf("etcd is serving on this node, but it is not known what started it (found: %s).", j.Layout.Sign), Step{Do: DoSave})
+	}
+	return advise(StateUnknown, fmt.Sprintf("This node has a control plane (found: %s), but it is not known what runs it.", j.Layout.Sign))
+}
+
+// excludeWorkers excludes machines that were asked and have no control plane.
+func (c *ControlPlane) excludeWorkers() {
+	for i := range c.Nodes {
+		if n := &c.Nodes[i]; n.Member == nil && n.Report.ran(layout.Worker) {
+			n.Excluded = true
+		}
+	}
+}
+
+// otherLayout applies if a distribution manages etcd, or if none of the nodes has a known
+// control plane.
+func (c *ControlPlane) otherLayout() *decision.Decision {
+	var first *Node
+	var silent []string
+	for i := range c.Nodes {
+		n := &c.Nodes[i]
+		if n.Report == nil {
+			continue
+		}
+		if _, managed := n.Report.distribution(); !managed && !n.Report.ran(layout.Worker) && !n.Report.ran(layout.Unknown) {
+			return nil
+		}
+
+		if !n.Report.Health.Serves {
+			silent = append(silent, n.Name)
+		}
+		switch {
+		case first == nil:
+			first = n
+		case n.Report.Health.Serves && !first.Report.Health.Serves: // prefer a node that serves
+			first = n
+		}
+	}
+	if first == nil {
+		return nil
+	}
+
+	own, _ := nodeJudge{first.Report, nil}.otherLayout()
+	a := saying(own.Message)
+	for _, s := range own.Steps {
+		a.Add(decision.Kind(s.Do), first.Name, s.Arg)
+	}
+
+	if first.Report.Health.Serves && len(silent) > 0 {
+		a.Sayf("%s %s not serving.", notation.List(silent), plural(len(silent), "is", "are"))
+		return a.In(StateDegraded)
+	}
+	if own.State == StateHealthy {
+		a.Goal = decision.NoChange
+	}
+	return a.In(own.State)
+}
+
+// spareUnknownLayouts replaces the actions that would change a node on which an unknown program runs the control plane.
+func (c *ControlPlane) spareUnknownLayouts(d decision.Decision) decision.Decision {
+	var rest advice
+	for _, a := range d.Actions {
+		n := c.Node(a.Node)
+		unknownLayout := n != nil && n.Report.ran(layout.Unknown)
+		onlyCopies := a.Is(decision.Save, decision.KeepCopy, decision.SaveHistory, decision.SaveOlder, decision.Salvage)
+		if !unknownLayout || onlyCopies {
+			rest.Actions = append(rest.Actions, a)
+			continue
+		}
+
+		var findOut advice
+		findOut.Note("find out which program runs the control plane on " + n.Name + " (found: " + n.Report.Layout.Sign + ")")
+		rest.AppendNew(findOut)
+		if d.Goal != decision.ToRejoin { // the members before this one can still rejoin
+			d.Goal = decision.ByHand
+		}
+	}
+	d.Actions = rest.Actions
+	return d
+}

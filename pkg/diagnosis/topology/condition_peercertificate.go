@@ -1,0 +1,69 @@
+package topology
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+	"github.com/etcd-restore/etcd-restore/pkg/host/node"
+)
+
+// kubeadm's names for the certificates of etcd.
+const (
+	peerCertificate   = "etcd-peer"
+	serverCertificate = "etcd-server"
+)
+
+// lackedHost returns the host that etcd advertises with a certificate, if the certificate is not valid for it. Otherwise it returns "".
+func lackedHost(c node.Certificate, e Etcd) string {
+	urls := map[string][]string{peerCertificate: e.PeerURLs, serverCertificate: e.ClientURLs}[c.Name]
+	if c.Certificate == nil || len(urls) != 1 || !strings.HasPrefix(urls[0], "https://") {
+		return ""
+	}
+	if host := hostOf(urls[0]); c.Certificate.Covers(host) != nil {
+		return host
+	}
+	return ""
+}
+
+// wrongPeerCertificates applies if running members have no leader, and the other members cannot accept their certificates.
+func (c *ControlPlane) wrongPeerCertificates() *decision.Decision {
+	if c.Verdict.Voters < 2 || c.inPods() {
+		return nil
+	}
+
+	var a advice
+	var hosts []string
+	for _, n := range c.votersIn(NoLeader, Hanging, NoAnswer) {
+		wrong := slices.DeleteFunc(slices.Clone(n.Report.Certificates), func(k Certificate) bool { return k.LacksHost == "" })
+		at := slices.IndexFunc(wrong, func(k Certificate) bool { return k.Name == peerCertificate })
+		if at < 0 || n.Excluded {
+			continue
+		}
+
+		hosts = append(hosts, n.Name+" ("+wrong[at].LacksHost+")")
+		for _, k := range wrong {
+			a.Append(byHand(n.Name, n.Report.recreation(k)...))
+		}
+	}
+	if len(hosts) == 0 {
+		return nil
+	}
+
+	a.Then(decision.Status)
+	a.Sayf("etcd's peer certificate is not valid for the address of %s, so the members cannot connect.", notation.List(hosts))
+	a.Say("It may be a copy from another node. Create new peer certificates; a restore does not help.")
+	return a.In(c.downOrDegraded())
+}
+
+// recreation returns the steps that replace a certificate of etcd, and keep the old one. "kubeadm certs renew" would keep its addresses.
+func (r *Report) recreation(c Certificate) []Step {
+	if r.foreign(c) {
+		return []Step{{Do: DoNote, Arg: fmt.Sprintf("create %s for %s, with the tool that created it, then", c.File, c.LacksHost)}}
+	}
+	hosts := append([]string{c.LacksHost}, c.ExtraHosts...)
+	return commands(r.Setup.NewCertificate(nodesetup.Replacement{Name: c.Name, Member: r.Etcd.Name, Hosts: hosts}))
+}

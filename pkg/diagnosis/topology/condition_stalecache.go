@@ -1,0 +1,76 @@
+package topology
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+)
+
+// If etcd gets older data while an API server keeps running, that server keeps the newer objects in its cache, and so do its
+// clients. Only a restart removes them.
+
+const otherClientsNote = "restart the kubelets of all other nodes, and the pods that watch the API, then"
+
+func (r *Report) staleCache() []problem {
+	if r.APIServer.Stale == "" {
+		return nil
+	}
+	steps := slices.Concat(commands(r.kill(nodesetup.APIServerComponent)), r.restartClients(), []Step{{Do: DoNote, Arg: otherClientsNote}, {Do: DoStatus}})
+	return []problem{{message: "the API server serves outdated objects: " + r.APIServer.Stale, steps: steps}}
+}
+
+// kill returns the command that restarts a component immediately. After SIGTERM, an API server would serve its open watches
+// for another minute.
+func (r *Report) kill(component string) string {
+	return cmp.Or(r.runner(component).Command(nodesetup.RestartNoWait), r.restartContainers(component))
+}
+
+// restartClients returns the steps that restart the controllers and the kubelet of the node.
+func (r *Report) restartClients() (steps []Step) {
+	for _, name := range nodesetup.Controllers() {
+		if r.mayRun(name) {
+			steps = append(steps, commands(r.kill(name))...)
+		}
+	}
+	if r.Bare() {
+		return steps
+	}
+	return append(steps, commands(restartKubelet)...)
+}
+
+// reporting returns the nodes and clients that are not left out, and whose report matches.
+func (c *ControlPlane) reporting(matches func(*Report) bool) []*Node {
+	return slices.DeleteFunc(c.withClients(), func(n *Node) bool { return n.Report == nil || n.Excluded || !matches(n.Report) })
+}
+
+func (c *ControlPlane) staleServers() []*Node {
+	return c.reporting(func(r *Report) bool { return r.APIServer.Stale != "" })
+}
+
+// restartStale returns the advice that empties the caches. The API servers come first, because a client
+// could fill its cache from any of them.
+func (c *ControlPlane) restartStale() (a advice) {
+	stale := c.staleServers()
+	for _, n := range stale {
+		a.Add(decision.Command, n.Name, n.Report.kill(nodesetup.APIServerComponent))
+	}
+	for _, n := range c.reporting(func(r *Report) bool { return r.Role.HasAPIServer() }) {
+		a.Append(byHand(n.Name, n.Report.restartClients()...))
+	}
+	a.Note(otherClientsNote)
+	a.Then(decision.Status)
+	a.Sayf("The API server on %s has a cache of data that etcd no longer has, as after a manual restore: restart it and its clients.", list(stale))
+	return a
+}
+
+// cacheUnknown returns a sentence about the API servers whose cache could not be compared with etcd, or "".
+func (c *ControlPlane) cacheUnknown() string {
+	nodes := c.reporting(func(r *Report) bool { return r.APIServer.StaleError != "" })
+	if len(nodes) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" It is not known whether the cache of the API server on %s matches etcd: %s.", list(nodes), nodes[0].Report.APIServer.StaleError)
+}

@@ -1,0 +1,150 @@
+package topology
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+	"github.com/etcd-restore/etcd-restore/pkg/host/node"
+)
+
+// Unmounted is a file system that belongs on a directory of the node and is not mounted there.
+type Unmounted struct {
+	Path    string `json:"path"`
+	Source  string `json:"source,omitempty"`  // device, network path or directory
+	From    string `json:"from"`              // where it is configured: a file, a systemd unit, zfs, or a symbolic link to the path
+	Command string `json:"command,omitempty"` // mounts it
+	Manual  bool   `json:"manual,omitempty"`  // it is not mounted at boot
+	Unknown string `json:"unknown,omitempty"` // why it is not known whether it is mounted
+}
+
+func unmountedOf(f *node.Facts) (all []Unmounted) {
+	for _, m := range f.Unmounted {
+		all = append(all, Unmounted{m.Path, m.Source, m.From, m.Command, m.Manual, m.Unknown})
+	}
+	return all
+}
+
+// String describes the problem.
+func (m Unmounted) String() string {
+	return disk.Mount{Path: m.Path, From: m.From, Command: m.Command, Unknown: m.Unknown}.String()
+}
+
+// hidden reports whether the data of the node's member may be on a file system that is not mounted. An
+// etcd that was started since then has found an empty directory, so the current files show nothing
+// about the cluster.
+func (r *Report) hidden() bool {
+	switch {
+	case r == nil || len(r.Unmounted) == 0:
+		return false
+	case r.Health.Serves:
+		return r.emptied()
+	}
+	atBoot := func(m Unmounted) bool { return !m.Manual && m.Unknown == "" }
+	lacksData := r.Role.HasEtcd() && r.Data.ConsistentIndex == 0
+	return lacksData || slices.ContainsFunc(r.Unmounted, atBoot) // else the data may have been moved away from there
+}
+
+// mountFirst applies if file systems have to be mounted before the state of the data can be
+// determined. No file may be written below their mount points.
+func (c *ControlPlane) mountFirst() *decision.Decision {
+	var nodes []*Node
+	for i := range c.Nodes {
+		if n := &c.Nodes[i]; n.State == NotMounted && !n.Excluded {
+			nodes = append(nodes, n)
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+
+	var a advice
+	for _, n := range nodes {
+		for _, s := range n.Report.mount() {
+			a.Add(decision.Kind(s.Do), n.Name, s.Arg)
+		}
+	}
+	a.Then(decision.Status)
+	a.Say(onEach(nodes, (*Report).unmountedClause)...)
+	a.Say(mountIt)
+	return a.In(c.stateUnmounted(nodes))
+}
+
+// stateUnmounted returns the state of the control plane while file systems are missing on these nodes.
+func (c *ControlPlane) stateUnmounted(nodes []*Node) string {
+	var emptied, known bool
+	for _, n := range nodes {
+		emptied = emptied || n.Report.Health.Emptied
+		known = known || slices.ContainsFunc(n.Report.Unmounted, func(m Unmounted) bool { return m.Unknown == "" })
+	}
+	otherClusterServes := c.ClusterID != "" && slices.ContainsFunc(c.sides(), func(side []*Node) bool { return side[0].Report.Data.ClusterID != c.ClusterID })
+
+	switch {
+	case !c.knowsLast(), len(c.unreadRuns()) > 0 && c.severalClusters(), !known && !c.quorate():
+		return StateUnknown
+	case otherClusterServes, c.quorate() && emptied:
+		return StateSplit
+	case c.quorate():
+		return StateDegraded
+	case len(c.mayServe(false)) > 0, len(c.closed()) > 0:
+		return StateUnknown
+	}
+	return StateDown
+}
+
+const mountIt = " The missing data may be on that disk: mount it, and start etcd again. If the disk is gone permanently, remove it from the configuration that mounts it, and check the status again."
+
+func (r *Report) unmountedClause() string {
+	var all []string
+	for _, m := range r.Unmounted {
+		all = append(all, m.String())
+	}
+	return notation.List(all)
+}
+
+// mount returns the steps that mount the missing file systems and restart the control plane. Running
+// containers keep the directory with which they were started, and API servers have cached answers of an
+// etcd without data.
+func (r *Report) mount() (steps []Step) {
+	for _, m := range r.Unmounted {
+		if m.Unknown != "" {
+			return commands("findmnt --fstab; findmnt -T " + hint.Path(r.Data.Path)) // these commands only show the configuration
+		}
+		if m.Command == "" {
+			steps = append(steps, Step{Do: DoNote, Arg: "mount the file system for " + m.Path + " on " + r.Hostname + ", then"})
+			continue
+		}
+		steps = append(steps, Step{Do: DoOn, Arg: m.Command})
+	}
+
+	if restart := r.Etcd.Runner().Command(nodesetup.Restart); restart != "" {
+		return append(steps, Step{Do: DoOn, Arg: restart})
+	}
+	return append(steps, commands(r.restartContainers(Components()...), restartKubelet)...)
+}
+
+// mounted returns the advice for a node with file systems that are not mounted.
+func (j nodeJudge) mounted() (Advice, bool) {
+	if !j.hidden() {
+		return Advice{}, false
+	}
+	if !j.Role.HasEtcd() {
+		return advise(StateUnknown, j.unmountedClause()+". Mount it, and check the status again.", append(j.mount(), Step{Do: DoStatus})...)
+	}
+	return advise(StateDown, j.unmountedClause()+"."+mountIt, j.mount()...)
+}
+
+// overlaid returns a problem if etcd serves from a directory on which another disk should be mounted.
+// The next boot may then hide its data.
+func (r *Report) overlaid() []problem {
+	i := slices.IndexFunc(r.Unmounted, func(m Unmounted) bool { return !m.Manual && m.Command != "" && m.Unknown == "" })
+	if i < 0 || r.hidden() || !r.Health.Serves {
+		return nil
+	}
+	m := r.Unmounted[i]
+	return onNode(fmt.Sprintf("%s. Mounting it would hide the data that etcd writes now: correct %s, or bring the disk back", m, m.From), "lsblk -f; findmnt --fstab")
+}

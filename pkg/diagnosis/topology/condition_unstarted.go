@@ -1,0 +1,71 @@
+package topology
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/coreos/go-semver/semver"
+
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+)
+
+// unstarted reports whether a member was added and its etcd was never started. A started member
+// publishes its name.
+func (c *ControlPlane) unstarted(n *Node) bool {
+	nameless := n.Member != nil && n.Member.ID != "" && n.Member.Name == ""
+	return n.State == NotAsked && nameless && c.storesNames()
+}
+
+// neverStarted returns the voters that were added and never started, unless the user has excluded them.
+func (c *ControlPlane) neverStarted() []*Node {
+	return slices.DeleteFunc(c.keptIn(NotAsked), func(n *Node) bool { return !c.unstarted(n) })
+}
+
+// storesNames reports whether the databases contain the names of all members that were started. Those
+// of etcd 3.5.1 to 3.5.19 lack the names of added members.
+func (c *ControlPlane) storesNames() bool {
+	for _, n := range c.Nodes {
+		if n.Report == nil || len(n.Report.Data.Members) == 0 {
+			continue
+		}
+		v, err := semver.NewVersion(strings.TrimPrefix(n.Report.Etcd.Version, "v"))
+		if err != nil {
+			return false
+		}
+		if v.Major == 3 && v.Minor == 5 && v.Patch >= 1 && v.Patch < 20 {
+			return false
+		}
+	}
+	return true
+}
+
+// startFirst returns the advice for members that were never started. They have
+// no data, and while they are off, they count as failed members.
+func (c *ControlPlane) startFirst(nodes []*Node) (a advice) {
+	if len(nodes) == 0 {
+		return a
+	}
+
+	added := fmt.Sprintf("%s %s added, and etcd was never started there", list(nodes), plural(len(nodes), "was", "were"))
+	if c.Verdict.Serving < c.Verdict.Quorum {
+		a.Note("start etcd on " + list(nodes) + ", then")
+		a.Then(decision.Status)
+		a.Sayf("%s: start it, because the other members are not a quorum.", added)
+		return a
+	}
+
+	a.Note("unless " + list(nodes) + " " + plural(len(nodes), "is", "are") + " joining now")
+	a.Append(removeMembers(nodes...))
+	a.Sayf("%s: start it, or remove %s.", added, plural(len(nodes), "it", "them"))
+	return a
+}
+
+// resolveUnstarted says what to do about a member that was never started. Only a quorum can remove it.
+func (c *ControlPlane) resolveUnstarted(n *Node) string {
+	text := "start its etcd"
+	if len(c.serving()) > 0 {
+		text += ", or remove the member"
+	}
+	return text + c.orWithout(", or ", n)
+}

@@ -1,0 +1,69 @@
+package topology
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/host/node"
+	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
+)
+
+// Found is a directory with data of etcd that no manifest names.
+type Found struct {
+	Path     string    `json:"path"`
+	Revision int64     `json:"revision"` // of the last change in its database, 0 if the database cannot be read
+	Written  time.Time `json:"written"`  // when it was last written
+
+	Began     time.Time `json:"began,omitzero"`      // when etcd or a restore created its content
+	ClusterID string    `json:"clusterID,omitempty"` // hexadecimal
+	MemberID  string    `json:"memberID,omitempty"`  // hexadecimal
+	Replaced  bool      `json:"replaced,omitempty"`  // a restore or a rejoin has given the node other data since it was written
+	Restored  bool      `json:"restored,omitempty"`  // it has begun with a snapshot, because it has more revisions than raft entries
+	Unstarted bool      `json:"unstarted,omitempty"` // another program has restored it from a snapshot, and etcd has never written to it
+
+	ByContent bool           `json:"byContent,omitempty"` // neither its name nor a run suggests that it belongs to the node's etcd
+	Doubt     evidence.Doubt `json:"doubt,omitempty"`     // why it is not a source: in-use, other-cluster, unproven, unreadable, only-database, rolled-back or on-pvc
+}
+
+// needsRepair reports whether only a repair can show what a directory contains, and whether it is a source.
+func (f Found) needsRepair() bool {
+	return f.Revision == 0 && (f.Doubt == "" || f.Doubt == evidence.Unreadable)
+}
+
+// othersOf returns the data directories that were found, without the one that etcd uses.
+func othersOf(found []node.Found, used string) (others []Found) {
+	for _, f := range found {
+		if f.Path == used {
+			continue
+		}
+		others = append(others, Found{
+			Path: f.Path, Revision: f.Source.Changed(), Replaced: f.Replaced, Unstarted: f.Unstarted,
+			ByContent: f.ByContent, Doubt: f.Doubt,
+			Restored: evidence.Point{Revision: f.Source.Changed(), Index: f.Source.ConsistentIndex}.FollowsRestore(),
+			Began:    f.Began.UTC().Truncate(time.Second), Written: f.Written.UTC().Truncate(time.Second),
+			ClusterID: notation.IDField(f.Source.ClusterID), MemberID: notation.IDField(f.Source.MemberID),
+		})
+	}
+	slices.SortStableFunc(others, func(a, b Found) int { return cmp.Compare(b.Revision, a.Revision) })
+	return others
+}
+
+// Directories returns the other directories of the node that contain keys, including kubeadm's copies. r may be nil.
+func (r *Report) Directories() []Found {
+	if r == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Concat(r.Data.Others, r.BackupData), func(f Found) bool { return f.Revision <= firstRevision })
+}
+
+// candidates lists the directories of which one has the current data of a node without a manifest.
+func (r *Report) candidates() string {
+	all := []string{fmt.Sprintf("%s at revision %d", r.Data.Path, r.Data.Revision)}
+	for _, f := range r.Data.Others {
+		all = append(all, fmt.Sprintf("%s at revision %d", f.Path, f.Revision))
+	}
+	return notation.List(all)
+}

@@ -1,0 +1,178 @@
+package topology
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
+	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
+)
+
+// askIdentity reads the values that distinguish the cluster from other clusters. Without permission to
+// read them, the fields stay empty.
+func (k *Kubernetes) askIdentity(ctx context.Context, client kubernetes.Interface) {
+	const authorities, key = "kube-root-ca.crt", "ca.crt" // this ConfigMap is in every namespace
+	if ns, err := client.CoreV1().Namespaces().Get(ctx, metav1.NamespaceSystem, metav1.GetOptions{}); err == nil {
+		k.System = string(ns.UID)
+	}
+	if config, err := client.CoreV1().ConfigMaps(metav1.NamespaceSystem).Get(ctx, authorities, metav1.GetOptions{}); err == nil {
+		k.Authorities = kubeadm.AuthorityDigests([]byte(config.Data[key]))
+	}
+	if info, err := client.CoreV1().ConfigMaps(metav1.NamespacePublic).Get(ctx, "cluster-info", metav1.GetOptions{}); err == nil {
+		k.JoinAuthorities = authoritiesOf(info.Data["kubeconfig"])
+	}
+}
+
+// authoritiesOf returns the digests of the CAs in a kubeconfig. It returns none if the text is not a kubeconfig.
+func authoritiesOf(kubeconfig string) []string {
+	config, err := clientcmd.Load([]byte(kubeconfig))
+	if err != nil {
+		return nil
+	}
+
+	var certificates []byte
+	for _, cluster := range config.Clusters {
+		certificates = append(certificates, cluster.CertificateAuthorityData...)
+		certificates = append(certificates, '\n')
+	}
+
+	return kubeadm.AuthorityDigests(certificates)
+}
+
+// dataOfOtherCA is the kind of finding for data that names another CA than the nodes have. etcd serves, so the control plane
+// stays healthy.
+const dataOfOtherCA Kind = "data-of-another-ca"
+
+// findOtherCA adds a finding if no node has a CA of the ConfigMap cluster-info. kubeadm init writes that ConfigMap, and no
+// controller updates its CA, unlike the one in kube-root-ca.crt. One common CA is enough, because a rotation uses bundles.
+func (c *ControlPlane) findOtherCA() {
+	k := c.Kubernetes
+	if k == nil || k.Unproven {
+		return
+	}
+
+	var trusted []string
+	for _, n := range c.withClients() {
+		if n.Report != nil && !n.Excluded {
+			trusted = append(trusted, n.Report.Authorities...)
+		}
+	}
+	if len(trusted) == 0 || !evidence.Disjoint(k.JoinAuthorities, append(trusted, k.Authorities...)) {
+		return
+	}
+
+	c.add(Finding{
+		Kind:    dataOfOtherCA,
+		Message: "the data is from a cluster with another CA, unless you have replaced the CA: no node has the CA in kube-public/cluster-info",
+		Resolve: "kubeadm join fails, and old workers and tokens may be refused. Bring the old CAs back, or move the cluster to the new ones: " + hint.Help("control-plane-lost").String(),
+	})
+}
+
+// relation describes whether an API server belongs to the nodes that were asked.
+type relation int
+
+const (
+	unproven relation = iota // no evidence for or against it
+	theirs
+	another // its data is not in the etcd of these nodes
+)
+
+// relate compares an API server with the nodes. Only different UIDs of the namespace kube-system prove
+// that the clusters differ: a load balancer may have a certificate of its own, and CAs are replaced.
+func (c *ControlPlane) relate(k *Kubernetes) relation {
+	var same, differ, sharesCA bool
+	for _, n := range c.Nodes {
+		if n.Report == nil {
+			continue
+		}
+		if s := n.Report.System; s != "" && k.System != "" {
+			same = same || s == k.System
+			differ = differ || s != k.System
+		}
+		sharesCA = sharesCA || slices.ContainsFunc(n.Report.Authorities, func(a string) bool { return slices.Contains(k.Authorities, a) })
+	}
+
+	switch {
+	case same && differ: // the nodes belong to different clusters
+		return unproven
+	case differ:
+		return another
+	case same, sharesCA:
+		return theirs
+	}
+	return unproven
+}
+
+// takeKubernetes stores the answers of an API server that may belong to these nodes.
+func (c *ControlPlane) takeKubernetes(input Input) {
+	k := input.Kubernetes
+	if k == nil {
+		return
+	}
+
+	is := c.relate(k)
+	switch {
+	case input.ThroughKubernetes, is == theirs:
+		c.Kubernetes = k
+	case is == another:
+		c.other = true
+	case c.hasServer(k):
+		doubtful := *k
+		doubtful.Unproven = true
+		c.Kubernetes = &doubtful
+	}
+}
+
+// kubectlStep returns a step that changes something with kubectl. If the user's kubeconfig is not known to
+// belong to this cluster, the command runs on a serving node, with the kubeconfig of that node.
+func (c *ControlPlane) kubectlStep(args string) Step {
+	if c.Kubernetes != nil && !c.Kubernetes.Unproven {
+		return Step{Do: DoElsewhere, Arg: hint.Kubectl("%s", args).For(c.hints)}
+	}
+	if n := c.withServer(); n != nil {
+		return Step{Do: DoOn, Node: n.Name, Arg: n.Report.Setup.Kubectl(args)}
+	}
+	return Step{Do: DoNote, Arg: "with a kubeconfig of this cluster, run kubectl " + args}
+}
+
+// kubectlUntil returns a step like kubectlStep that repeats the command until the kubelet has
+// registered its node.
+func (c *ControlPlane) kubectlUntil(args string) Step {
+	s := c.kubectlStep(args)
+	if s.Do != DoNote {
+		s.Arg = "until " + s.Arg + "; do sleep 1; done"
+	}
+	return s
+}
+
+// findOther adds a finding if the answers of an API server are ignored or doubtful.
+func (c *ControlPlane) findOther(input Input) {
+	const way = "use the --context or --kubeconfig of this cluster"
+	k := input.Kubernetes
+	switch {
+	case k == nil:
+	case c.other:
+		c.add(Finding{
+			Kind:    KubernetesOther,
+			Message: fmt.Sprintf("the API server %s belongs to another cluster: its answers are ignored", k.Server),
+			Resolve: way,
+		})
+	case c.Kubernetes == nil:
+		c.add(Finding{
+			Kind:    KubernetesOther,
+			Message: fmt.Sprintf("the API server %s does not know any of these nodes: its answers are ignored", k.Server),
+			Resolve: way,
+		})
+	case c.Kubernetes.Unproven && !k.outside:
+		c.add(Finding{
+			Kind:    KubernetesPartly,
+			Message: fmt.Sprintf("the API server %s may not belong to these nodes: the next steps do not use it", k.Server),
+		})
+	}
+}

@@ -1,0 +1,303 @@
+package topology
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/host/layout"
+	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
+)
+
+// Advice is the verdict on one node, based on the report of this node alone.
+type Advice struct {
+	State   string // of a Verdict
+	Message string
+	Steps   []Step // on the node
+}
+
+func advise(state, message string, steps ...Step) (Advice, bool) {
+	return Advice{state, message, steps}, true
+}
+
+// commands returns steps that the user runs on the node.
+func commands(texts ...string) (steps []Step) {
+	for _, text := range texts {
+		steps = append(steps, Step{Do: DoOn, Arg: text})
+	}
+	return steps
+}
+
+// Judge returns the advice for the first condition that applies.
+func (r *Report) Judge(runs []Run) Advice {
+	a := r.firstAdvice(runs)
+	if slow := slowAdvice(a.State, r.Health.slowness("this node")); slow != "" {
+		a.Message = strings.TrimSuffix(a.Message, ".") + "." + slow
+	}
+	return a
+}
+
+func (r *Report) firstAdvice(runs []Run) Advice {
+	for _, k := range catalogue() {
+		if k.alone == nil || !k.appliesTo(r) {
+			continue
+		}
+		if a, holds := k.alone(nodeJudge{r, runs}); holds {
+			return a
+		}
+	}
+
+	if problems := r.problems(); len(problems) > 0 {
+		return problems[0].advice("etcd is serving, but ")
+	}
+
+	serves := "etcd is serving"
+	if !r.Role.HasEtcd() {
+		serves = "etcd is serving on other hosts"
+	}
+	return Advice{StateHealthy, serves + ", and all components of this node are running.", []Step{{Do: DoSave}}}
+}
+
+// nodeJudge evaluates the conditions for one node.
+type nodeJudge struct {
+	*Report
+	runs []Run // unfinished
+}
+
+func (j nodeJudge) unfinished() (Advice, bool) {
+	if len(j.runs) == 0 {
+		return Advice{}, false
+	}
+
+	r := j.runs[0]
+	title := r.noun() + " " + r.Name
+	at := "before its first step"
+	if r.Step != "" {
+		at = fmt.Sprintf("at step %q", r.Step)
+	}
+	stopped := fmt.Sprintf("%s stopped %s. ", title, at)
+
+	switch {
+	case r.Error != "":
+		return advise(StateUnfinished, fmt.Sprintf("%s cannot be read: %s", title, r.Error), Step{Do: DoRuns, Arg: r.Name})
+	case r.Busy:
+		return advise(StateUnfinished, fmt.Sprintf("%s is in progress, %s. Let it finish.", title, at), Step{Do: DoRuns, Arg: r.Name})
+	case r.State == runGoingBack:
+		return advise(StateUnfinished, stopped+"It was rolling back: finish the rollback.", Step{Do: DoRollback, Arg: r.Name})
+	case r.Committed:
+		return advise(StateUnfinished, stopped+"It can no longer be rolled back: finish it.", Step{Do: DoResume, Arg: r.Name})
+	}
+	return advise(StateUnfinished, stopped+"Finish it, or roll it back.", Step{Do: DoResume, Arg: r.Name})
+}
+
+// unseen applies to users who are not root and can read almost nothing.
+func (j nodeJudge) unseen() (Advice, bool) {
+	seesAll := j.Health.Serves && j.Data.DatabaseError == "" && j.Data.Error == ""
+	if j.Root || seesAll {
+		return Advice{}, false
+	}
+	return advise(StateUnknown, "The diagnosis needs root privileges.", Step{Do: DoStatus, Arg: "sudo"})
+}
+
+// state returns the state of a node that has a problem. It depends on whether its etcd serves.
+func (j nodeJudge) state() string {
+	switch {
+	case j.Health.Serves:
+		return StateDegraded
+	case j.Data.InUse && !j.etcd().IsKnown():
+		return StateUnknown
+	}
+	return StateDown
+}
+
+// noManifest applies to an etcd without a valid manifest.
+func (j nodeJudge) noManifest() (Advice, bool) {
+	why := j.Etcd.Error
+	switch {
+	case why == "":
+		return Advice{}, false
+	case j.Data.InUse || j.etcd().IsKnown():
+		return advise(j.state(), fmt.Sprintf("etcd is running with the data in %s, but there is a problem with its manifest: %s", j.Data.Path, why), j.mend()...)
+	case j.Data.Unread:
+		return advise(StateUnknown, fmt.Sprintf("etcd has no manifest: %s. It is not known whether it runs, because its data cannot be read: %s", why, cmp.Or(j.Data.Error, j.Data.DatabaseError)), j.mend()...)
+	case j.Data.ConsistentIndex > 0:
+		return advise(StateDown, fmt.Sprintf("etcd is down and has no manifest: %s. Its data can be read, at revision %d, in %s%s.", why, j.Data.Revision, j.Data.Path, j.others()),
+			append(j.mend(), Step{Do: DoNote, Arg: "only if there is no manifest"}, salvageHere(""))...)
+	}
+	return advise(StateDown, fmt.Sprintf("etcd is down and has no manifest: %s", why), j.mend()...)
+}
+
+// lost applies to an etcd that serves without the cluster's data. Only the reports of all nodes show
+// whether another member still has the data.
+func (j nodeJudge) lost() (Advice, bool) {
+	if !j.emptied() {
+		return Advice{}, false
+	}
+	how := "The data of this cluster was deleted from etcd while etcd was running"
+	if j.anew() {
+		how = "etcd found no data, and started an empty cluster at " + j.Health.Began.UTC().Format("2006-01-02 15:04 MST")
+		if !j.hasOtherData() {
+			how = dataIsGone + how
+		}
+	}
+	return advise(StateLost, how+"."+j.directorySentences()+j.searchResult()+" Check whether the other members still have the data.", commands(hint.Plugin("status").String())...)
+}
+
+// others lists the other directories that may contain the current data.
+func (j nodeJudge) others() string {
+	var all []string
+	for _, o := range j.Data.Others {
+		all = append(all, fmt.Sprintf("%s at revision %d", o.Path, o.Revision))
+	}
+	if len(all) == 0 {
+		return ""
+	}
+	return ", where etcd wrote last; there is also " + notation.List(all)
+}
+
+// salvageHere returns the step that makes a snapshot from the data of the node.
+func salvageHere(flags string) Step { return Step{Do: DoSave, Arg: "--source data-dir" + flags} }
+
+// mend returns the steps that fix the manifest of etcd.
+func (j nodeJudge) mend() []Step {
+	if len(j.Manifests.Stray) > 0 {
+		return commands(j.clearStray()...)
+	}
+	seek, then := j.seekManifest()
+	return append(commands(seek), Step{Do: DoNote, Arg: then + ", and then"}, Step{Do: DoStatus})
+}
+
+// seekManifest returns the command that finds the manifest of etcd, and what to do with its output.
+// Either the file has a mistake, or it was moved away, as some upgrades and runbooks do.
+func (r *Report) seekManifest() (command, then string) {
+	if r.mistyped() {
+		return "vi " + hint.Path(r.Manifests.Path+"/etcd.yaml"), "correct etcd.yaml"
+	}
+	then = "move etcd.yaml back to " + r.Manifests.Path
+	if r.Manifests.Error != "" {
+		return "ls -la " + hint.Path(r.Manifests.Path), then
+	}
+	if r.Data.ConsistentIndex > 0 && !r.Data.Guessed { // an older copy may name another data directory, and etcd would start with that
+		return "grep -rlsE --include='*etcd*.y*ml*' " + hint.Path(`path"?: "?`+regexp.QuoteMeta(r.Data.Path)+`"?,?$`) + " " + r.Setup.ManifestPlaces(), then
+	}
+	return r.findManifests("etcd"), then
+}
+
+// mistyped reports whether etcd.yaml is in its place and has a syntax error.
+func (r *Report) mistyped() bool {
+	return slices.ContainsFunc(r.Manifests.Stray, func(f Stray) bool { return f.File == "etcd.yaml" && f.Problem == string(staticpod.ProblemMalformed) })
+}
+
+// expired applies if certificates have expired, which often happens one year after the installation. No
+// restore is needed then.
+func (j nodeJudge) expired() (Advice, bool) {
+	if !j.distrusted() {
+		return Advice{}, false
+	}
+
+	old := j.old()
+	state := StateDown
+	is := "etcd is"
+	if j.Health.Serves {
+		state = StateDegraded
+		is = "etcd is serving, but the API server is"
+	}
+	remedy := ": renew the certificates"
+	if caExpired(old) {
+		remedy = ""
+	}
+
+	return advise(state, fmt.Sprintf("%s not trusted: %s. The data is not affected, and no restore is needed%s.", is, j.expiredClause(old), remedy)+j.clockCaveat(), j.renewal()...)
+}
+
+func (j nodeJudge) etcdDown() (Advice, bool) {
+	down := func(message string, steps ...Step) (Advice, bool) { return advise(StateDown, message, steps...) }
+	d := j.Data
+	switch {
+	case j.Health.Serves:
+		return Advice{}, false
+	case j.blank():
+		return down(fmt.Sprintf("etcd has started without its data: %s contains no keys. Check whether the other members still have the data.", d.Path), commands(hint.Plugin("status").String())...)
+	case j.Health.OtherCA:
+		return advise(StateUnknown, "etcd is running, but refuses the valid certificates on the disk. "+otherCAAdvice, append([]Step{{Do: DoNote, Arg: otherCANote}}, j.restart()...)...)
+	case j.etcd().IsKnown():
+		return down("etcd is running without a leader: too few members are up. Check node status on the others: "+strings.Join(j.peers(), ", "), Step{Do: DoSave})
+	case d.InUse && j.whyStopped().explainsHanging():
+		return j.stopped()
+	case d.InUse && j.etcd().IsUnknown():
+		return advise(StateUnknown, fmt.Sprintf("etcd is running with the data in %s, but could not be asked: %s", d.Path, j.Health.Error), commands(j.logs("etcd"))...)
+	case d.InUse:
+		return down(fmt.Sprintf("etcd is running with the data in %s, but does not answer: %s", d.Path, j.Health.Error), commands(j.logs("etcd"))...)
+	case d.Assumed && j.Etcd.FlagsError != "":
+		return j.settingsUnknown()
+	case d.Missing:
+		return j.needsRestore(fmt.Sprintf("etcd is down, and there is no data in %s.", d.Path))
+	case d.Error != "", d.Unread:
+		return down("etcd is down, and its data cannot be inspected: "+cmp.Or(d.Error, d.DatabaseError), commands("ls -la "+hint.Path(d.Path), j.logs("etcd"))...)
+	case d.Remains != nil:
+		return j.damaged()
+	case d.DatabaseError != "" && d.ConsistentIndex == 0:
+		return j.needsRestore("etcd is down, and its data cannot be read: " + d.DatabaseError)
+	case d.NoLog:
+		return j.needsRestore(fmt.Sprintf("etcd is down, and its WAL is missing: %s. Its database can be read, at revision %d.", d.DatabaseError, d.Revision))
+	case d.DatabaseError != "":
+		return down("etcd is down, and its data is damaged: "+d.DatabaseError, salvageHere(" --allow-partial"))
+	}
+	return j.stopped()
+}
+
+// needsRestore returns the advice for a member whose own data is unusable. If the node has other data, the advice is
+// recover, because that data may be newer than the user's snapshot.
+func (j nodeJudge) needsRestore(message string) (Advice, bool) {
+	var steps []Step
+	if len(j.Directories()) > 0 {
+		message = strings.TrimSuffix(message, ".") + "." + j.directorySentences() + " That data may be newer than your backup."
+		steps = append(commands(hint.Plugin("recover").String()), Step{Do: DoNote, Arg: "or, if you do not need that data"})
+	}
+	if searched := j.searchResult(); searched != "" {
+		message = strings.TrimSuffix(message, ".") + "." + searched
+	}
+	steps = append(steps, Step{Do: DoPlan}, Step{Do: DoRun})
+	if j.ran(layout.EtcdOnly) && !j.Etcd.Runner().LikeKubeadm() { // only kubeadm's static pod shows that Kubernetes uses this etcd
+		steps = append(steps, Step{Do: DoNote, Arg: "or, for an etcd without Kubernetes"}, Step{Do: DoElsewhere, Arg: restoreByHand(j.Etcd.InitialCluster)})
+	}
+	return advise(StateDown, message, steps...)
+}
+
+// elsewhere applies to a node without etcd, if the etcds of the other hosts do not serve it or have raised an alarm. If the
+// certificates of this node are valid, only these hosts can show the cause.
+func (j nodeJudge) elsewhere() (Advice, bool) {
+	if j.Role.HasEtcd() {
+		return Advice{}, false
+	}
+
+	see := []Step{{Do: DoNote, Arg: "on the etcd hosts"}, {Do: DoStatus}}
+	uses := fmt.Sprintf("The API server uses etcd on other hosts: %s. ", strings.Join(j.APIServer.EtcdServers, ", "))
+	bad := j.badCertificates()
+	h := j.Health
+	switch {
+	case h.Serves && len(h.Alarms) > 0:
+		return advise(StateDegraded, "etcd is serving on other hosts, and has raised an alarm: "+strings.Join(h.Alarms, ", "), see...)
+	case h.Serves:
+		return Advice{}, false
+	case j.etcd().IsKnown():
+		return advise(StateUnknown, uses+"No reachable member has a leader.", see...)
+	case len(bad) > 0:
+		return advise(StateUnknown, uses+"It is not known whether etcd is up: "+bad[0].message, slices.Compact(append(bad[0].steps, Step{Do: DoStatus}))...)
+	}
+	return advise(StateUnknown, uses+"It is not known whether etcd is up: "+j.Health.Error, see...)
+}
+
+// peers returns names and URLs of the other members.
+func (j nodeJudge) peers() (all []string) {
+	for i := range j.Data.Members {
+		if m := &j.Data.Members[i]; m.ID != j.Data.MemberID {
+			all = append(all, fmt.Sprintf("%s at %s", m.name(), strings.Join(m.PeerURLs, ",")))
+		}
+	}
+	return all
+}

@@ -1,0 +1,184 @@
+package topology
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"syscall"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/host/node"
+	"github.com/etcd-restore/etcd-restore/pkg/salvage/repair"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
+)
+
+// Data describes the data directory and its database.
+type Data struct {
+	Error      string   `json:"error,omitempty"`
+	Path       string   `json:"path,omitempty"`
+	WALPath    string   `json:"walPath,omitempty"`  // "" if the log is in Path
+	Assumed    bool     `json:"assumed,omitempty"`  // there is no manifest: Path is the directory where etcd wrote last, or kubeadm's default
+	Guessed    bool     `json:"guessed,omitempty"`  // Path is assumed, and one of Others may have the current data instead
+	Others     []Found  `json:"others,omitempty"`   // other directories with data of etcd, the highest revision first
+	Ignored    []Found  `json:"ignored,omitempty"`  // further data of etcd that is never a source for a restore
+	Searched   []string `json:"searched,omitempty"` // directories that were searched for others and ignored
+	MountPoint bool     `json:"mountPoint"`
+	Size       int64    `json:"sizeBytes"` // all files
+	DBSize     int64    `json:"dbSizeBytes"`
+	QuotaUse   float64  `json:"quotaUse"` // 1 means that the quota is used up
+	Free       int64    `json:"freeBytes"`
+	WALFree    int64    `json:"walFreeBytes,omitempty"`
+	NoFiles    bool     `json:"noFiles,omitempty"` // the file system of the data or of the log has no free inodes
+	UID        int      `json:"uid"`
+	GID        int      `json:"gid"`
+	Mode       string   `json:"mode,omitempty"`
+	InUse      bool     `json:"inUse"`             // an etcd has locked it
+	Missing    bool     `json:"missing,omitempty"` // the directory does not exist, or contains no files of etcd
+	NoLog      bool     `json:"noLog,omitempty"`   // only the database exists
+
+	FreeUnknown    bool `json:"freeUnknown,omitempty"`    // the free space of Path is not known; otherwise, 0 bytes are a full disk
+	WALFreeUnknown bool `json:"walFreeUnknown,omitempty"` // the free space of WALPath is not known; otherwise, 0 bytes are a full disk
+
+	DatabaseError   string   `json:"databaseError,omitempty"`
+	Unread          bool     `json:"unread,omitempty"`    // the operating system denied access, so the state of the data is unknown
+	Unchecked       string   `json:"unchecked,omitempty"` // why the database of a stopped member was not checked completely
+	Revision        int64    `json:"revision"`            // of the database
+	HighestRevision int64    `json:"highestRevision"`     // including the log; equal to Revision if etcd is running
+	ConsistentIndex uint64   `json:"consistentIndex"`
+	MemberID        string   `json:"memberID,omitempty"`  // hexadecimal
+	ClusterID       string   `json:"clusterID,omitempty"` // hexadecimal
+	Members         []Member `json:"members"`
+	Removed         []string `json:"removed,omitempty"` // IDs of the members that the cluster has removed
+	Log             *Log     `json:"log,omitempty"`     // of a stopped etcd, if the log is complete
+	Remains         *Remains `json:"remains,omitempty"` // if the database is damaged, outdated or missing
+
+	Began     *time.Time `json:"began,omitempty"`     // when etcd created the data
+	Written   *time.Time `json:"written,omitempty"`   // when etcd last wrote to the database
+	ShortLog  bool       `json:"shortLog,omitempty"`  // pages of the database show writes that the log has lost
+	EmptyTerm uint64     `json:"emptyTerm,omitempty"` // raft term of an etcd that hangs, if its log has no entry of that term
+	Forgotten bool       `json:"forgotten,omitempty"` // the member had other data before, and continues without it
+
+	FirstSegment bool `json:"firstSegment,omitempty"` // the WAL still has the segment with which it has begun
+
+	Barrier   string   `json:"barrier,omitempty"`   // Path or WALPath, if a barrier keeps etcd from starting there
+	MovedTo   string   `json:"movedTo,omitempty"`   // if there is a barrier: the directory with the current data; "" if it is not known
+	NoBarrier []string `json:"noBarrier,omitempty"` // paths that etcd had before a run, and at which it could start
+
+	UpgradeData string `json:"upgradeData,omitempty"` // directory with older data that the next kubeadm upgrade may use; absent if none is known
+
+	// StaleFiles are old files of other programs at earlier paths, if the data directory has such files, too.
+	StaleFiles []string `json:"staleFiles,omitempty"`
+}
+
+// Log describes the end of a member's log. Among stopped members, the member whose log reaches furthest
+// has every acknowledged write of the other ones.
+type Log struct {
+	LastTerm  uint64 `json:"lastTerm"`
+	LastIndex uint64 `json:"lastIndex"`
+	Commit    uint64 `json:"commit"` // the last entry that is marked as committed in the log itself
+}
+
+// Member is a member in the database's list.
+type Member struct {
+	ID       string   `json:"id"` // hexadecimal
+	Name     string   `json:"name"`
+	PeerURLs []string `json:"peerURLs"`
+	Learner  bool     `json:"learner"`
+}
+
+func dataOf(f *node.Facts) Data {
+	d := f.Data
+	// A host without etcd can only have leftovers of an earlier member. Its f.Live describes the etcd of another host.
+	if !f.Role().Etcd {
+		return Data{ClusterID: notation.IDField(f.Live.Status.ClusterID), Members: []Member{}, Others: othersOf(d.Found, ""), FreeUnknown: true}
+	}
+
+	s := Data{
+		Error:           notation.ErrorField(d.Err),
+		Path:            d.Dir.Path,
+		Assumed:         d.Assumed,
+		Guessed:         d.Guessed,
+		MountPoint:      d.Dir.MountPoint,
+		Size:            d.Dir.Size,
+		DBSize:          d.DBSize,
+		Free:            d.Dir.Free,
+		UID:             d.Dir.UID,
+		GID:             d.Dir.GID,
+		InUse:           d.Running,
+		Revision:        d.Source.Proven,
+		HighestRevision: d.Source.Highest(),
+		ConsistentIndex: d.Source.ConsistentIndex,
+		MemberID:        notation.IDField(cmp.Or(d.Source.MemberID, f.Live.Status.MemberID)),
+		ClusterID:       notation.IDField(cmp.Or(d.Source.ClusterID, f.Live.Status.ClusterID)),
+		Members:         []Member{},
+		Began:           notation.TimeField(d.Began),
+		Written:         notation.TimeField(d.Written),
+		FirstSegment:    d.FirstSegment,
+		Forgotten:       d.Source.Forgotten,
+		UpgradeData:     f.Readiness.UpgradeData,
+	}
+
+	notDataDir := errors.Is(d.SourceErr, datadir.ErrNotDataDir)
+	empty := notDataDir && d.DBSize == 0
+	s.Missing = errors.Is(d.Err, fs.ErrNotExist) || empty
+	s.NoLog = notDataDir && d.Source.ConsistentIndex > 0
+	if d.Err == nil {
+		s.Mode = fmt.Sprintf("%04o", d.Dir.Mode)
+		s.DatabaseError = notation.ErrorField(d.SourceErr)
+	}
+
+	if errors.Is(d.CheckErr, snapshot.ErrCorrupt) {
+		s.DatabaseError = notation.ErrorField(d.CheckErr)
+	} else {
+		s.Unchecked = notation.ErrorField(d.CheckErr)
+	}
+	s.EmptyTerm = d.EmptyTerm
+	s.ShortLog = errors.Is(d.CheckErr, repair.ErrShortLog)
+	s.Unread = isSystemError(d.Err) || isSystemError(d.SourceErr)
+
+	s.Others = othersOf(d.Found, d.Dir.Path)
+	s.Ignored = othersOf(d.Ignored, d.Dir.Path)
+	s.Searched = d.Searched
+
+	_, known := d.Dir.FreeSpace()
+	s.FreeUnknown = !known
+	if d.WAL != nil {
+		s.WALFree, known = d.WAL.FreeSpace()
+		s.WALPath = d.WAL.Path
+		s.WALFreeUnknown = !known
+		s.NoFiles = d.WAL.NoFiles
+	}
+	s.NoFiles = s.NoFiles || d.Dir.NoFiles
+
+	s.addBarriers(f)
+	if f.Etcd.Quota > 0 {
+		counted := cmp.Or(f.Live.Status.DBSize, d.DBSize) // the file also has space that bbolt has only reserved
+		s.QuotaUse = float64(counted) / float64(f.Etcd.Quota)
+	}
+
+	for _, m := range d.Source.Members {
+		s.Members = append(s.Members, Member{ID: notation.IDField(m.ID), Name: m.Name, PeerURLs: notation.ListField(m.PeerURLs), Learner: m.IsLearner})
+	}
+	for _, id := range d.Source.Removed {
+		s.Removed = append(s.Removed, notation.IDField(id))
+	}
+
+	if d.Source.LastIndex > 0 {
+		s.Log = &Log{LastTerm: d.Source.LastTerm, LastIndex: d.Source.LastIndex, Commit: d.Source.Commit}
+	}
+	s.addRemains(d.Remains)
+	return s
+}
+
+// isSystemError reports whether an error comes from the operating system and not from the content of the
+// data.
+func isSystemError(err error) bool {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return true
+	}
+	return errors.As(err, new(syscall.Errno)) && !errors.Is(err, fs.ErrNotExist)
+}

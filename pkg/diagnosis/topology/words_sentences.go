@@ -1,0 +1,75 @@
+package topology
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+)
+
+// saying returns advice that only consists of reasons.
+func saying(reasons ...string) (a advice) {
+	a.Say(reasons...)
+	return a
+}
+
+// inOneSentence joins the reasons of advice, which are clauses, to a sentence that begins with lead.
+func inOneSentence(lead string, a advice) advice {
+	a.Reasons = []string{strings.Join(append([]string{lead}, a.Reasons...), "; ") + "."}
+	return a
+}
+
+// inSentences makes a sentence of each reason of advice that is a clause. "etcd" and the names of nodes keep their case.
+func (c *ControlPlane) inSentences(a advice) advice {
+	var sentences []string
+	for _, text := range a.Reasons {
+		first, _, _ := strings.Cut(text, " ")
+		if first != "etcd" && c.Node(strings.TrimSuffix(first, ",")) == nil {
+			text = strings.ToUpper(text[:1]) + text[1:]
+		}
+		sentences = append(sentences, strings.TrimSuffix(text, ".")+".")
+	}
+	a.Reasons = sentences
+	return a
+}
+
+// withoutReasons returns advice that another reason already describes.
+func withoutReasons(a advice) advice {
+	a.Reasons = nil
+	return a
+}
+
+// list returns the names of nodes as an enumeration.
+func list(nodes []*Node) string { return notation.List(names(nodes)) }
+
+// clause returns a sentence as part of another sentence.
+func clause(sentence string) string { return strings.TrimSuffix(strings.TrimSpace(sentence), ".") }
+
+func plural(n int, one, many string) string {
+	if n == 1 {
+		return one
+	}
+	return many
+}
+
+// anyOf is like list, with "or".
+func anyOf(nodes []*Node) string { return strings.Replace(list(nodes), " and ", " or ", 1) }
+
+// clausesOn returns "on NODES, CLAUSE" for each clause that the reports of some nodes have.
+func clausesOn(nodes []*Node, clauseOf func(*Report) string) (clauses []string) {
+	for left := slices.Clone(nodes); len(left) > 0; {
+		text := clauseOf(left[0].Report)
+		same := take(&left, func(n *Node) bool { return clauseOf(n.Report) == text })
+		clauses = append(clauses, fmt.Sprintf("on %s, %s", list(same), text))
+	}
+	return clauses
+}
+
+// onEach is like clausesOn, and returns sentences.
+func onEach(nodes []*Node, clauseOf func(*Report) string) (sentences []string) {
+	for _, text := range clausesOn(nodes, clauseOf) {
+		sentences = append(sentences, "On"+strings.TrimPrefix(text, "on")+".")
+	}
+	return sentences
+}

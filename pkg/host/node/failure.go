@@ -1,0 +1,215 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/host/cri"
+	"github.com/etcd-restore/etcd-restore/pkg/host/layout"
+	"github.com/etcd-restore/etcd-restore/pkg/host/service"
+	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
+)
+
+// justStarted is how long after a restart the end of the previous run still explains why a program does not answer.
+const justStarted = time.Minute
+
+// failure returns the value of Facts.Failure.
+func (l *inspector) failure(ctx context.Context) *Failure {
+	f := l.facts
+	_, distribution := layout.Named(f.Layout.Name)
+	if !l.cfg.CheckData || distribution || f.Runs.Busy { // a run stops the components on purpose
+		return nil
+	}
+	if !f.etcdFails() && !f.serverFails() && !f.kubeletFails() {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout)
+	defer cancel()
+
+	found := &Failure{}
+	var kubeletFiles []string
+	var parts sync.WaitGroup
+	parts.Go(func() { l.addVersions(ctx, found) })
+	if f.member == nil { // the workstation adds the facts about the pod of a StatefulSet
+		parts.Go(func() { l.addEtcdFailure(ctx, found) })
+		parts.Go(func() { kubeletFiles = l.addKubeletFailure(ctx, found) })
+		parts.Go(func() { l.addRuntimeFailure(ctx, found) })
+		parts.Go(func() { l.addMirrorPod(ctx, found) })
+		parts.Go(func() { found.ServerErrors = l.serverErrors() })
+		parts.Go(func() { found.PortHolders = l.portHolders() })
+	}
+	parts.Wait()
+
+	found.Missing = l.missing(append(f.etcdFiles(), kubeletFiles...))
+	return found
+}
+
+func (f *Facts) etcdFails() bool {
+	serves := f.Live.Err == nil && f.Live.Status.Leader != 0 && !f.Load.Stalled
+	return f.Role().Etcd && !serves
+}
+
+func (f *Facts) serverFails() bool {
+	unready := f.Readiness.Known && f.Readiness.Err != nil
+	return f.Role().APIServer && (unready || !f.runsAPIServer())
+}
+
+func (f *Facts) kubeletFails() bool {
+	return !f.Bare() && (f.Kubelet.Err != nil || f.Kubelet.State.Healthy != nil)
+}
+
+// addVersions adds the versions of an etcd that does not run, and of its data.
+func (l *inspector) addVersions(ctx context.Context, found *Failure) {
+	f := l.facts
+	if !f.Role().Etcd || f.Live.Err == nil || f.Data.Running {
+		return
+	}
+
+	if v := f.Etcd.Version; v != nil && v.Major == 3 { // another tag is not a version of etcd
+		found.ImageVersion = v.String()
+	}
+	if !f.Data.Assumed {
+		found.DataVersion = l.dataVersion(ctx)
+	}
+}
+
+// addEtcdFailure adds what the runtime or systemd knows about an etcd that does not serve.
+func (l *inspector) addEtcdFailure(ctx context.Context, found *Failure) {
+	f := l.facts
+	e := &f.Etcd
+	switch {
+	case !f.etcdFails() || e.Err != nil:
+	case e.Runner().BySystemd():
+		l.addEtcdUnit(ctx, found)
+	case e.File.Manifest != nil:
+		found.MemoryLimit = memoryLimit(e.File.Manifest, e.Container.Name)
+		if slices.Contains(f.Runtime.Missing, e.Container.Image) {
+			found.MissingImage = e.Container.Image
+		}
+		l.addEtcdContainer(found)
+	}
+}
+
+// lostAtBoot is containerd's reason for a container that was running when the machine went down. Its log explains nothing.
+const lostAtBoot = "Unknown"
+
+// addEtcdContainer adds the errors of etcd's container, and whether it was killed for its memory.
+func (l *inspector) addEtcdContainer(found *Failure) {
+	f := l.facts
+	all := f.containers(f.Etcd.File, nodesetup.EtcdComponent)
+	if len(all) == 0 {
+		return
+	}
+
+	c := all[0]
+	if c.Reason == lostAtBoot {
+		return
+	}
+
+	found.EtcdErrors = l.errorsOf(c)
+	starting := c.State != cri.Exited && f.Live.Err != nil && (c.Started.IsZero() || f.Time.Sub(c.Started) < justStarted)
+	if starting && len(found.EtcdErrors) == 0 && len(all) > 1 && all[1].Reason != lostAtBoot {
+		c = all[1]
+		found.EtcdErrors = l.errorsOf(c)
+	}
+	found.OutOfMemory = c.Reason == "OOMKilled"
+}
+
+// serverErrors returns the last errors of an API server in a static pod that runs, and is not ready.
+func (l *inspector) serverErrors() []string {
+	f := l.facts
+	file, _, _ := f.Component(apiServer) // without a manifest, it has no containers
+	all := f.containers(file, apiServer)
+	unready := f.Readiness.Known && f.Readiness.Err != nil
+	if !unready || len(all) == 0 || all[0].State != cri.Running || all[0].Log == "" {
+		return nil
+	}
+	return service.APIServerErrors(service.ContainerLog(l.node.Path(all[0].Log)))
+}
+
+// containers returns the containers of a component, newest first. It omits those that have ended before the manifest was
+// changed, because the change may have fixed their error.
+func (f *Facts) containers(file staticpod.File, component string) (all []cri.Container) {
+	if file.Manifest == nil || f.Manifests.Folder == nil {
+		return nil
+	}
+	for _, p := range f.Runtime.Pods {
+		for _, c := range p.Containers {
+			outdated := c.State == cri.Exited && c.Finished.Before(file.Changed)
+			if f.Manifests.Folder.Has(file, p.Name) && c.Name == file.Manifest.ContainerName(component) && !outdated {
+				all = append(all, c)
+			}
+		}
+	}
+	return all
+}
+
+// errorsOf returns the last errors of a container. If its program was never executed, only the runtime has a message.
+func (l *inspector) errorsOf(c cri.Container) (all []string) {
+	if c.Log != "" {
+		all = service.LogErrors(service.ContainerLog(l.node.Path(c.Log)))
+	}
+	if c.Message != "" {
+		all = append(all, service.ShortenError(c.Message))
+	}
+	return all
+}
+
+// memoryLimit returns the limit of a container as its manifest has it, or "".
+func memoryLimit(m *staticpod.Manifest, container string) string {
+	doc, err := staticpod.ParseDocument(m.Bytes())
+	if err != nil {
+		return ""
+	}
+
+	for _, c := range doc.Root().Get("spec", "containers").Items() {
+		if name, _ := c.Get("name").Text(); name != container {
+			continue
+		}
+
+		limit := c.Get("resources", "limits", "memory")
+		if bytes, isNumber := limit.Int(); isNumber {
+			return strconv.FormatInt(bytes, 10)
+		}
+		text, _ := limit.Text() // "" if there is no limit
+		return text
+	}
+	return ""
+}
+
+// etcdFiles returns the paths on the node of the files that a failing etcd reads at its start.
+func (f *Facts) etcdFiles() (paths []string) {
+	e := &f.Etcd
+	if !f.etcdFails() || e.Err != nil || e.FromProcess || e.File.Manifest == nil {
+		return nil
+	}
+	for _, flag := range []string{"cert-file", "key-file", "trusted-ca-file", "client-cert-file", "client-key-file"} {
+		for _, prefix := range []string{"", "peer-"} {
+			if _, path, err := e.File.Manifest.FlagFile(nodesetup.EtcdComponent, prefix+flag); err == nil && path != "" {
+				paths = append(paths, path)
+			}
+		}
+	}
+	return paths
+}
+
+// missing returns those of the paths on the node that are known not to exist.
+func (l *inspector) missing(paths []string) (missing []string) {
+	for _, path := range paths {
+		local := l.node.Path(path)
+		_, err := os.Stat(local)
+		if errors.Is(err, fs.ErrNotExist) && !disk.IsHidden(local) && !slices.Contains(missing, path) {
+			missing = append(missing, path)
+		}
+	}
+	return missing
+}

@@ -1,0 +1,73 @@
+package service
+
+import (
+	"cmp"
+	"encoding/json"
+	"regexp"
+	"strings"
+)
+
+// longest is the longest error that LastError returns, in characters.
+const longest = 300
+
+// LastError returns the last error that ended a program, from the lines of its log, or "" if there is none. It knows
+// the formats of etcd, of Kubernetes and of the Go runtime.
+func LastError(lines []string) string {
+	last := ""
+	for _, line := range lines {
+		if why := fatal(strings.TrimSpace(line)); why != "" {
+			last = why
+		}
+	}
+	return shorten(last)
+}
+
+// LogEnd returns the last line of a log, or "" if it is empty. The last error is added if it is in an earlier line. It
+// replaces the last line of a stack trace or of a help text, which explains nothing.
+func LogEnd(lines []string) string {
+	last := ""
+	for _, line := range lines {
+		last = cmp.Or(strings.TrimSpace(line), last)
+	}
+
+	why := LastError(lines)
+	switch {
+	case why == "":
+		return shorten(last)
+	case fatal(last) != "" || ending.MatchString(why):
+		return why
+	default:
+		return why + " … " + shorten(last)
+	}
+}
+
+// ShortenError returns a message of another program on one line, with the length of an error from a log.
+func ShortenError(message string) string { return AbridgeError(message, longest) }
+
+func shorten(line string) string {
+	if text := []rune(line); len(text) > longest {
+		return string(text[:longest]) + "…"
+	}
+	return line
+}
+
+// klog matches the beginning of an error in the log of a Kubernetes component.
+var klog = regexp.MustCompile(`^[EF]\d{4} [\d:.]+ +\d+ [^ ]+\] `)
+
+// ending matches the beginning of the last error of other programs.
+var ending = regexp.MustCompile(`^((panic|fatal error|Error|SIG[A-Z]+|flag provided but not defined|flag needs an argument|bad flag syntax|exec \S+): |` +
+	`invalid (boolean )?value ".*" for (flag )?-)`)
+
+// fatal returns the error in a line that ends a program, or "".
+func fatal(line string) string {
+	var entry struct{ Level, Msg, Error string } // the format of etcd
+	switch {
+	case json.Unmarshal([]byte(line), &entry) == nil && (entry.Level == "fatal" || entry.Level == "panic"):
+		return strings.TrimPrefix(entry.Msg+": "+entry.Error, ": ")
+	case klog.MatchString(line):
+		return klog.ReplaceAllString(line, "")
+	case ending.MatchString(line):
+		return line
+	}
+	return ""
+}

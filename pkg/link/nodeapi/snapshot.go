@@ -1,0 +1,153 @@
+package nodeapi
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
+	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
+)
+
+// Actions of the command "node snapshot". Each reads its request from standard input, as JSON, and can be repeated.
+const (
+	SnapshotDescribe    = "describe"
+	SnapshotDecide      = "decide"
+	SnapshotKeys        = "keys"
+	SnapshotObjects     = "objects"
+	SnapshotNodesBefore = "nodes-before"
+	SnapshotHas         = "has"
+	SnapshotImport      = "import"
+	SnapshotExport      = "export"
+	SnapshotCompare     = "compare"
+)
+
+// FromFile is the source of a snapshot that is the copy of a file on a node.
+const FromFile = "file"
+
+// root adds the flag with which a command in a confined helper pod finds any file of its node.
+func (a arguments) root(n transport.Node) arguments {
+	if pod, is := n.(interface{ Root() string }); is && pod.Root() != "/" {
+		return a.flag("rootfs", pod.Root())
+	}
+	return a
+}
+
+func askSnapshot[T any](ctx context.Context, c Client, action string, input any) (answer T, err error) {
+	text, err := json.Marshal(input)
+	if err != nil {
+		return answer, err
+	}
+	return ask[T](ctx, c, request{args: command("snapshot", action).root(c.node), stdin: text, timeout: workTimeout})
+}
+
+// DescribeRequest names a snapshot on the node.
+type DescribeRequest struct {
+	Path          string
+	SkipHashCheck bool
+	Downgrade     bool
+	Hashed        wrapping.Sums `json:",omitzero"` // of a snapshot that the node has just made
+}
+
+// Description describes an intact snapshot on a node.
+type Description struct {
+	noderestore.Outline
+	File     transport.File `json:"file"`
+	SHA256   string         `json:"sha256"`            // of the database
+	Revision int64          `json:"revision"`          // of its last change
+	Index    uint64         `json:"index"`             // last raft entry that it contains
+	Missing  bool           `json:"missing,omitempty"` // with an error: the file does not exist
+}
+
+// Describe verifies a snapshot on the node. The error is fs.ErrNotExist if there is no such file.
+func (c Client) Describe(ctx context.Context, r DescribeRequest) (Description, error) {
+	d, err := askSnapshot[Description](ctx, c, SnapshotDescribe, r)
+	switch {
+	case err != nil && d.Missing:
+		err = fmt.Errorf("%w%.0w", err, fs.ErrNotExist)
+	case err == nil && (d.Excerpt == nil || d.File.Check() != nil):
+		err = fmt.Errorf("%s: invalid report about %s: %w", c.node.Name(), r.Path, transport.ErrProgram)
+	}
+	return d, err
+}
+
+// Remote is a snapshot that stays on a node while a workstation plans its restore.
+type Remote struct {
+	Description
+	Node transport.Node
+	Name string // for the user, as NODE:PATH
+}
+
+// DecideRequest has the facts for a decision.
+type DecideRequest struct {
+	noderestore.Basis
+	Hashed wrapping.Sums `json:",omitzero"` // from the description of the snapshot
+}
+
+// Decided is the result of noderestore.Decide.
+type Decided struct {
+	Decision    noderestore.Decision `json:"decision"`
+	Notes       []string             `json:"notes"`
+	Routine     safety.RoutineNotes  `json:"routine,omitzero"`      // the notes that are not warnings
+	NoDowngrade bool                 `json:"noDowngrade,omitempty"` // with an error: it is noderestore.ErrDowngrade
+}
+
+// Decide makes the decision for a snapshot on the node. It changes nothing.
+func (c Client) Decide(ctx context.Context, b noderestore.Basis) (Decided, error) {
+	d, err := askSnapshot[Decided](ctx, c, SnapshotDecide, DecideRequest{b, wrapping.AssumedSums(ctx, b.Snapshot)})
+	if err != nil && d.NoDowngrade {
+		err = fmt.Errorf("%w%.0w", err, noderestore.ErrDowngrade)
+	}
+	return d, err
+}
+
+// Has reports whether the node's uploads have a file with this SHA-256. It does not read the file.
+func (c Client) Has(ctx context.Context, sum string) (bool, error) {
+	return askSnapshot[bool](ctx, c, SnapshotHas, sum)
+}
+
+// ImportRequest names a file of the node.
+type ImportRequest struct {
+	transport.File
+	Hashed wrapping.Sums `json:",omitzero"` // if set, a file that only needs a hard link is not hashed again
+}
+
+// Import copies a file of the node into its store of uploads, and returns the copy.
+func (c Client) Import(ctx context.Context, f transport.File) (transport.File, error) {
+	return askSnapshot[transport.File](ctx, c, SnapshotImport, ImportRequest{f, wrapping.AssumedSums(ctx, f.Path)})
+}
+
+// ExportRequest names a snapshot that Save has made, and a new file on the same node.
+type ExportRequest struct {
+	File       LentFile
+	To         string // compressed if it ends in .gz or .zst
+	Force      bool   // replace an existing file
+	Member     uint64 // ID of the member that the snapshot comes from; 0: not known
+	Unverified bool   // the snapshot's own SHA-256 was not checked; older programs on a node only check it then
+}
+
+// Exported describes the file that Export has written.
+type Exported struct {
+	Hash   uint32 // as in etcdutl snapshot status
+	Size   int64  // of the file, in bytes
+	SHA256 string // of the whole file
+}
+
+// Export copies the snapshot to the file.
+func (c Client) Export(ctx context.Context, r ExportRequest) (Exported, error) {
+	return askSnapshot[Exported](ctx, c, SnapshotExport, r)
+}
+
+// CompareRequest has the checksums of an earlier download, and the name of a snapshot that Save has made.
+type CompareRequest struct {
+	Name string
+	Sums transport.BlockSums
+}
+
+// Compare returns the blocks of the snapshot that differ from the download.
+func (c Client) Compare(ctx context.Context, r CompareRequest) (transport.BlockChanges, error) {
+	return askSnapshot[transport.BlockChanges](ctx, c, SnapshotCompare, r)
+}

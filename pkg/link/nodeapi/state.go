@@ -1,0 +1,63 @@
+package nodeapi
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
+)
+
+// ErrNoNode is returned on a machine that is not a kubeadm control-plane node.
+var ErrNoNode = reason.New(reason.NotControlPlane, "not a kubeadm control-plane node")
+
+// Status contains the fields of the answer of node status that a workstation uses.
+type Status struct {
+	topology.Report
+	Runs struct {
+		Error      string
+		Unfinished []Run
+	}
+}
+
+// Status returns all that the node knows about itself.
+func (c Client) Status(ctx context.Context) (Status, error) {
+	return ask[Status](ctx, c, request{args: command("status").json(), timeout: checkTimeout})
+}
+
+// Role contains the parts of a control plane that a node runs.
+type Role struct{ Etcd, APIServer bool }
+
+// Role returns the role of the node. It is faster than Status.
+func (c Client) Role(ctx context.Context) (Role, error) {
+	return ask[Role](ctx, c, request{args: command("role"), timeout: Timeout})
+}
+
+// Machine returns a text that identifies the running machine.
+func (c Client) Machine(ctx context.Context) (string, error) {
+	out, err := c.send(ctx, request{args: command("role", "--machine"), timeout: Timeout})
+	return string(out), err
+}
+
+// FactsRequest selects the facts for the checks of a control plane.
+type FactsRequest struct {
+	Run          string // ID of the restore; "" is the last one
+	HashRevision int64  // revision at which the member hashes its data; 0: it computes no hash
+	SkipNodes    bool   // the node does not list the Nodes and their leases
+}
+
+// Facts returns the facts for the checks of a control plane.
+func (c Client) Facts(ctx context.Context, r FactsRequest) (proof.Facts, error) {
+	args := command("check", "--facts").json()
+	if r.HashRevision > 0 {
+		args = args.flag("hash-revision", strconv.FormatInt(r.HashRevision, 10))
+	}
+	if r.SkipNodes {
+		args = append(args, "--skip-nodes")
+	}
+	if r.Run != "" {
+		args = args.positional(r.Run)
+	}
+	return ask[proof.Facts](ctx, c, request{args: args, timeout: checkTimeout})
+}

@@ -1,0 +1,57 @@
+package ssh
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
+)
+
+// runEncrypted is run for an agent that encrypts its standard input and output. It sends no input to a program that cannot
+// do that, because sudo's log could then contain snapshots and keys.
+func (n *Node) runEncrypted(ctx context.Context, c call) error {
+	input := c.in
+	output := orDiscard(c.stdout)
+	sent, send := io.Pipe()
+	received, receive := io.Pipe()
+	c.in = sent
+	c.stdout = receive
+
+	var exchanged bool // valid after decrypted has a value
+	decrypted := make(chan error, 1)
+	go func() {
+		from, to, err := encryptedStreams(received, send)
+		if err == nil {
+			exchanged = true
+			go func() {
+				_, err := io.Copy(to, input)
+				send.CloseWithError(err)
+			}()
+			_, err = io.Copy(output, from)
+		}
+
+		_ = send.Close() // the agent waits for this
+		_ = received.CloseWithError(err)
+		decrypted <- err
+	}()
+
+	err := n.run(ctx, c)
+	_ = sent.Close()
+	_ = receive.Close()
+	streamErr := <-decrypted
+
+	const unknownCommand = 2
+	if exit, is := errors.AsType[*transport.ExitError](err); is && exit.Code == unknownCommand && !exchanged {
+		err := fmt.Errorf("%s: %w: it is too old to encrypt its input and output, which sudo may record", n.Name(), transport.ErrProgram)
+		return hint.New(err, "give --node-program a file with the version of this program, or omit the flag")
+	}
+
+	onlyStreamFailed := err == nil && streamErr != nil
+	if errors.Is(streamErr, ErrDamagedStream) || onlyStreamFailed {
+		return fmt.Errorf("%s: %w: %w", n.Name(), transport.ErrConnection, streamErr)
+	}
+	return err
+}

@@ -1,0 +1,103 @@
+package transport
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/base64"
+	"errors"
+	"math/rand/v2"
+	"os/exec"
+	"slices"
+	"testing"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
+)
+
+// growing is the file of a receiver.
+type growing struct{ bytes.Buffer }
+
+func (g *growing) ReadAt(p []byte, at int64) (int, error) {
+	return bytes.NewReader(g.Bytes()).ReadAt(p, at)
+}
+
+func (g *growing) receive(stream []byte) error {
+	return DecompressFile(g, bufio.NewReader(bytes.NewReader(stream)), g, int64(g.Len()))
+}
+
+func compressed(t *testing.T, data []byte, offset int) []byte {
+	t.Helper()
+	var stream bytes.Buffer
+	kit.Must(t, CompressFile(t.Context(), &stream, bytes.NewReader(data), int64(offset), int64(len(data))))
+	return stream.Bytes()
+}
+
+func noise(size int) []byte {
+	data := make([]byte, size)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(data)
+	return data
+}
+
+// twice returns random values, followed by the same values in another order.
+func twice(size int) []byte {
+	values := slices.Collect(slices.Chunk(noise(size), 1000))
+	rand.New(rand.NewPCG(1, 2)).Shuffle(len(values), func(i, j int) { values[i], values[j] = values[j], values[i] })
+	return append(noise(size), slices.Concat(values...)...)
+}
+
+// A stream is at most 1.2 times as large as the output of zstd with a long window.
+func TestSize(t *testing.T) {
+	t.Parallel()
+	need.Program(t, "zstd")
+	for name, data := range map[string][]byte{
+		"empty": nil, "one byte": {1}, "one block": noise(recordSize), "a block and a byte": noise(recordSize + 1), "zeros": make([]byte, 1<<20),
+		"base64": base64.StdEncoding.AppendEncode(nil, noise(1<<20)), "distant repeats": twice(16 << 20), "periodic": bytes.Repeat(noise(5000), 200),
+	} {
+		reference := exec.Command("zstd", "-3", "--long=25")
+		reference.Stdin = bytes.NewReader(data)
+		want, err := reference.Output()
+		kit.Must(t, err)
+		stream, file := compressed(t, data, 0), new(growing)
+		if err := file.receive(stream); err != nil || !bytes.Equal(file.Bytes(), data) {
+			t.Errorf("%s: %d of %d bytes, %v", name, file.Len(), len(data), err)
+		}
+		if len(stream) > len(want)*12/10+1000 {
+			t.Errorf("%s: %d bytes, and zstd needs %d", name, len(stream), len(want))
+		}
+	}
+}
+
+// An interruption costs at most one block: the next stream refers to the data of the earlier one.
+func TestContinued(t *testing.T) {
+	t.Parallel()
+	data := twice(3 << 20)
+	whole := compressed(t, data, 0)
+	for _, cut := range []int{len(magic) + 5, len(whole) / 3, 3 << 20, len(whole) - 100} {
+		var file growing
+		if file.receive(whole[:cut]) == nil {
+			t.Errorf("no error after %d bytes", cut)
+		}
+		rest := compressed(t, data, file.Len())
+		if err := file.receive(rest); err != nil || !bytes.Equal(file.Bytes(), data) || cut+len(rest) > len(whole)+recordSize*11/10 {
+			t.Errorf("%d and %d bytes instead of %d, %v", cut, len(rest), len(whole), err)
+		}
+	}
+}
+
+func TestInvalidRecords(t *testing.T) {
+	t.Parallel()
+	z, err := zstd.NewWriter(nil)
+	kit.Must(t, err)
+	for name, numbers := range map[string][]uint64{
+		"empty": {0, 0}, "too many repeats": {1 << 60, 0}, "too many bytes": {0, recordSize + 1}, "gap after the end": {1, 5, 6, 100, 100},
+		"too long": {1, recordSize - 99, 0, 100, 100}, "source in the block": {1, 0, 0, 100, 99}, "source before the file": {1, 0, 0, 100, 1001},
+	} {
+		var file growing
+		file.Write(noise(1000))
+		if err := file.receive(z.EncodeAll(appendNumbers(nil, numbers...), []byte(magic))); !errors.Is(err, errFormat) || file.Len() != 1000 {
+			t.Errorf("%s: %d bytes, %v", name, file.Len(), err)
+		}
+	}
+}

@@ -1,0 +1,134 @@
+package noderejoin
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
+	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
+)
+
+// Options control how a plan is carried out. They are not stored in the plan, so a resumed run can have
+// different ones.
+type Options struct {
+	Kubeconfigs []string `setting:"kubeconfigs"` // files with credentials for this node's API server; default: kubeadm's
+
+	Grace      time.Duration     `setting:"grace-period"` // from SIGTERM to SIGKILL, for each container
+	Timeout    time.Duration     `setting:"timeout"`      // how long to wait for the start of etcd, and for the API server
+	Sync       time.Duration     `setting:"sync-timeout"` // how long to wait until etcd has copied all data of the cluster
+	NoRollback bool              `setting:"no-rollback"`  // do not roll back a run that fails
+	More       settings.Settings // settings without a field of their own here, such as More.Sync
+	Progress   workflow.Progress
+	FS         durable.FS
+}
+
+// work returns the options for the machine.
+func (o Options) work() noderun.Options {
+	return settings.With(noderun.Options{Progress: o.Progress, FS: o.FS}, o)
+}
+
+// Run carries out a plan as a new run in folder. If a step fails before the member is a voter, all steps
+// are undone.
+func Run(ctx context.Context, folder *journal.Folder, plan *Plan, o Options) (*journal.Run, error) {
+	fresh := plan.Node.NewData
+	if plan.Aside != "" {
+		fresh = plan.Aside
+	}
+	for _, dir := range []string{fresh, plan.Node.NewWAL} {
+		if dir != "" && noderun.IsThere(dir) {
+			return nil, hint.New(fmt.Errorf("%w: %s exists", ErrNode, dir), "make a new plan")
+		}
+	}
+
+	text, err := plan.Encode()
+	if err != nil {
+		return nil, err
+	}
+	return noderun.Begin(ctx, folder, text, o.work(), prepare)
+}
+
+// Resume continues an interrupted run, or its rollback.
+func Resume(ctx context.Context, run *journal.Run, o Options) error {
+	return noderun.Resume(ctx, run, o.work(), prepare)
+}
+
+// Rollback undoes a run. It returns workflow.ErrCommitted after the member has become a voter.
+func Rollback(ctx context.Context, run *journal.Run, o Options) error {
+	return noderun.Rollback(ctx, run, o.work(), prepare)
+}
+
+// machine carries out a plan on this node.
+type machine struct {
+	*noderun.Machine
+	plan  *Plan
+	sized bool // Timeout allows for the size of the data
+
+	noLearner   bool // it is certain that the run has not added a learner
+	etcdWasDown bool // it is certain that the old etcd did not serve when it was disabled
+}
+
+// prepare returns the machine for a run. noderun calls it when a run begins, is resumed or is rolled back.
+func prepare(run *journal.Run, o noderun.Options) (*noderun.Machine, error) {
+	plan, err := Decode(run.Plan())
+	if err != nil {
+		return nil, err
+	}
+
+	shared, err := noderun.Open(run, &plan.Node, o)
+	if err != nil {
+		return nil, err
+	}
+	shared.Committed = "the node is a member again"
+
+	state := run.State()
+	_, begun := state.Step(stepMember)
+	m := &machine{Machine: shared, plan: plan, noLearner: !begun}
+	m.Phases = m.phases()
+	return shared, nil
+}
+
+// stepDirectory is the step after which etcd's directory belongs to this run.
+const stepDirectory = "join/directory"
+
+// stepMember is the step that replaces the old member by a learner.
+const stepMember = "join/member"
+
+// Steps returns the names of all steps of a rejoin in order, as recorded in the journal.
+func Steps() []string { return workflow.Names((&machine{Machine: new(noderun.Machine)}).phases()) }
+
+// phases returns all steps of a rejoin in order. The journal identifies them by their names, which must not
+// change.
+func (m *machine) phases() []workflow.Phase {
+	return []workflow.Phase{
+		{Name: "stage", Steps: []workflow.Step{
+			{Name: "keep-manifests", Do: m.Keep},
+		}},
+		{Name: "stop", Steps: []workflow.Step{
+			{Name: "manifests", Do: m.takeOut, Undo: m.serveAgain},
+			{Name: "containers", Do: m.halt},
+			{Name: "prove", Do: m.prove},
+		}},
+		{Name: "join", Steps: []workflow.Step{
+			{Name: "directory", Do: m.makeDirectory, Undo: m.removeDirectory},
+			{Name: "member", Do: m.addMember, Undo: m.removeMember},
+			{Name: "manifest", Do: m.edit, Undo: m.unedit},
+			{Name: "etcd", Do: m.startEtcd, Undo: m.stopEtcd},
+			{Name: "promote", Do: m.promote, Done: m.promoted, Commit: true},
+		}},
+		{Name: "start", Steps: []workflow.Step{
+			{Name: "control-plane", Do: m.StartClients},
+		}},
+		{Name: "verify", Steps: []workflow.Step{
+			{Name: "ready", Do: m.serve},
+		}},
+		{Name: "post-rejoin", Steps: []workflow.Step{
+			{Name: "barrier", Do: m.PutBarriers},
+			{Name: "tidy", Do: m.Tidy},
+		}},
+	}
+}

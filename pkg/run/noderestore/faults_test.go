@@ -1,0 +1,188 @@
+package noderestore
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
+	"github.com/etcd-restore/etcd-restore/test/support/sample"
+	"github.com/etcd-restore/etcd-restore/test/support/syscalls"
+)
+
+// A run in a child process, until etcd would start. These environment variables control it.
+const (
+	runDir  = "RUN_DIR"  // working directory, with the plan and the runs
+	runEnds = "RUN_ENDS" // how the run ends: commits or fails. With resume, an earlier run is resumed
+)
+
+const (
+	commits = "commits"
+	fails   = "fails"
+	resume  = "resume"
+)
+
+// Exit codes of a run that is not complete.
+const (
+	rolledBack = 3
+	stuck      = 4
+)
+
+// errNotStarted is the reason why the run is rolled back if there is no fault.
+var errNotStarted = errors.New("etcd does not start")
+
+// runNode carries out the run that the environment describes, if there is one. It does not return then.
+func runNode() {
+	dir, ends := os.Getenv(runDir), os.Getenv(runEnds)
+	if dir == "" {
+		return
+	}
+	err := runIn(context.Background(), dir, ends)
+	if err != nil {
+		fmt.Println(err, hint.Of(err))
+	}
+	switch {
+	case err == nil:
+		os.Exit(0)
+	case errors.Is(err, workflow.ErrStuck):
+		os.Exit(stuck)
+	default:
+		os.Exit(rolledBack)
+	}
+}
+
+func runIn(ctx context.Context, dir, ends string) error {
+	folder, err := journal.Open(filepath.Join(dir, "runs"), journal.Options{})
+	if err != nil {
+		return err
+	}
+	defer folder.Close()
+	text, err := os.ReadFile(filepath.Join(dir, "plan.json"))
+	if err != nil {
+		return err
+	}
+	plan, err := Decode(text)
+	if err != nil {
+		return err
+	}
+	m := bare(plan)
+	committed := filepath.Join(dir, "committed")
+	if ends == resume {
+		m.Run, err = folder.Resume("")
+	} else {
+		m.Run, err = folder.Create(text)
+	}
+	switch {
+	case errors.Is(err, journal.ErrNoRun) && noderun.IsThere(committed): // only the sync of the last line has failed
+		return nil
+	case errors.Is(err, journal.ErrNoRun):
+		return workflow.ErrRolledBack
+	case err != nil:
+		return err
+	}
+	defer m.Run.Close()
+	start := workflow.Phase{Name: "start", Steps: []workflow.Step{
+		{Name: "etcd", Do: func(context.Context) error {
+			if ends == fails {
+				return errNotStarted
+			}
+			return nil
+		}},
+		{
+			Name: "commit", Commit: true,
+			Do:   func(context.Context) error { return os.WriteFile(committed, nil, 0o600) },
+			Done: func(context.Context) (bool, error) { return noderun.IsThere(committed), nil },
+		},
+	}}
+	m.Phases = append(m.phases()[:3], start)
+	if !m.Run.State().GoingBack {
+		return m.Forward(ctx)
+	}
+	if err := workflow.Rollback(ctx, m.Run, m.Phases, quiet{}); err != nil {
+		return err
+	}
+	return workflow.ErrRolledBack
+}
+
+// TestFaults traces the system calls of a run on one node, both of one that succeeds and of one that is
+// rolled back because etcd does not start. It repeats the run while one of the calls fails. Then the run must
+// succeed anyway, or return to the old control plane, without changing a file. If the rollback fails, the
+// next one must succeed. The error names the cause, and blames neither the data nor another process.
+func TestFaults(t *testing.T) {
+	t.Parallel()
+	need.Long(t)
+	for _, mode := range []Mode{ModeManifest, ModeSwap} {
+		for _, ends := range []string{commits, fails} {
+			t.Run(string(mode)+", "+ends, func(t *testing.T) {
+				t.Parallel()
+				sites, _, output := try(t, mode, ends, nil)
+				if len(sites) < 50 || output != "" && ends == commits {
+					t.Fatalf("without a fault, %d calls:\n%s", len(sites), output)
+				}
+				for _, f := range sample.Of(t, 60, syscalls.Faults(sites)) {
+					_, left, output := try(t, mode, ends, &f)
+					wrong := ""
+					if output != "" && !strings.Contains(output, errNotStarted.Error()) {
+						wrong = f.Judge(output)
+					}
+					if wrong != "" || left != "" {
+						t.Errorf("%s: %s\n%s\n%s", f, wrong, output, left)
+					}
+				}
+			})
+		}
+	}
+}
+
+// try carries out a run on a new node while a system call fails. It returns the calls, the run's output if it
+// has failed, and the differences to the node before the run.
+func try(t *testing.T, mode Mode, ends string, f *syscalls.Fault) (sites []syscalls.Site, left, output string) {
+	t.Helper()
+	w := newWorld37(t, "kubeadm-1.37.yaml")
+	plan := w.plan(t, mode)
+	text, err := plan.Encode()
+	kit.Must(t, err)
+	dir := w.path("/run")
+	kit.Must(t, os.Mkdir(dir, 0o700), os.WriteFile(filepath.Join(dir, "plan.json"), text, 0o600))
+	node := func() []map[string]string {
+		return []map[string]string{tree(t, w.path("/etc")), tree(t, w.path("/var"))}
+	}
+	before := node()
+	run := func(ends string, f *syscalls.Fault) (code int, printed string) {
+		var output bytes.Buffer
+		cmd := exec.CommandContext(t.Context(), os.Args[0])
+		cmd.Dir = w.dir
+		cmd.Env = append(os.Environ(), runDir+"="+dir, runEnds+"="+ends)
+		cmd.Stdout, cmd.Stderr = &output, &output
+		calls, err := syscalls.Run(cmd, f)
+		kit.Must(t, err)
+		if sites == nil {
+			sites = calls
+		}
+		return cmd.ProcessState.ExitCode(), output.String()
+	}
+	code, output := run(ends, f)
+	if code == stuck {
+		var again string
+		if code, again = run(resume, nil); code == stuck {
+			return sites, "it cannot be resumed: " + again, output
+		}
+	}
+	if code != 0 {
+		left = cmp.Diff(before, node())
+	}
+	return sites, left, output
+}

@@ -1,0 +1,240 @@
+package noderestore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/etcd-restore/etcd-restore/pkg/host/controlplane"
+	"github.com/etcd-restore/etcd-restore/pkg/host/downgrade"
+	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/host/node"
+	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
+	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
+)
+
+const backup = "/etc/kubernetes/tmp/kubeadm-backup-manifests-2026-11-26-11-00-00/"
+
+// upgraded returns a node after an upgrade of these components, with a snapshot from before it, and the manifests of
+// that time by file name.
+func upgraded(t *testing.T, components ...string) (w *world, old map[string]string) {
+	t.Helper()
+	w = newWorld(t, "kubeadm-1.37.yaml", single)
+	old = manifestsOf(t, w)
+	var objects []fixture.Value
+	for name, text := range old {
+		component := strings.TrimSuffix(name, ".yaml")
+		image := downgrade.Image(mustParse(t, text), component)
+		was := strings.NewReplacer("v1.37.2", "v1.36.3", "3.7.", "3.6.").Replace(image)
+		if old[name] = strings.Replace(text, image, was, 1); slices.Contains(components, component) {
+			w.write(t, backup+name, old[name])
+		} else {
+			w.write(t, "/etc/kubernetes/manifests/"+name, old[name])
+		}
+		objects = append(objects, fixture.Value{Key: "/registry/pods/kube-system/" + component + "-cp1", Value: fmt.Appendf(nil,
+			`{"apiVersion":"v1","kind":"Pod","metadata":{"annotations":{"kubernetes.io/config.mirror":"a"}},"spec":{"nodeName":"cp1","containers":[{"name":%q,"image":%q}]}}`, component, was)})
+	}
+	w.snapshot = w.path("/root/before-upgrade.db")
+	kit.Must(t, fixture.Write(w.snapshot, fixture.Options{Keys: 60, Bytes: 100_000, Also: objects}))
+	w.reread(t)
+	return w, old
+}
+
+func mustParse(t *testing.T, text string) *staticpod.Manifest {
+	t.Helper()
+	m, err := staticpod.Parse([]byte(text))
+	kit.Must(t, err)
+	return m
+}
+
+// reread updates the facts about the manifests.
+func (w *world) reread(t *testing.T) {
+	t.Helper()
+	folder, err := staticpod.Read(w.facts.Manifests.Path)
+	kit.Must(t, err)
+	etcd, err := folder.Component(controlplane.Etcd)
+	kit.Must(t, err)
+	w.facts.Manifests.Folder, w.facts.Etcd = folder, node.EtcdOf(etcd)
+}
+
+// manifestsOf returns the enabled manifests by file name.
+func manifestsOf(t *testing.T, w *world) map[string]string {
+	t.Helper()
+	folder, err := staticpod.Read(w.facts.Manifests.Path)
+	kit.Must(t, err)
+	texts := map[string]string{}
+	for _, f := range folder.Files {
+		kit.Must(t, f.Err)
+		texts[f.Name] = string(f.Manifest.Bytes())
+	}
+	return texts
+}
+
+func (w *world) downgrade(t *testing.T, mode Mode) *Plan {
+	t.Helper()
+	request := w.request(mode)
+	request.Downgrade = true
+	plan, err := Make(t.Context(), w.facts, request)
+	kit.Must(t, err)
+	return plan
+}
+
+// exchangeManifests does to the manifests what a run does until its commit point.
+func (m *machine) exchangeManifests(ctx context.Context) error {
+	for _, step := range []func(context.Context) error{m.Keep, m.stageReplacements, m.TakeOut} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	if m.Part.Mode == ModeManifest {
+		return m.edit(ctx)
+	}
+	return nil
+}
+
+// finishManifests does to the manifests what a run does after its cutover.
+func (m *machine) finishManifests(t *testing.T) {
+	t.Helper()
+	kit.Must(t, m.NewEtcd().Enable(t.Context()), m.ClientsOut())
+	kit.Must(t, m.Run.Intent("a/b"), m.Run.Done("a/b"), m.Run.Commit())
+	kit.Must(t, m.NewClients().Each(t.Context(), noderun.Component.Enable), m.Tidy(t.Context()), m.Run.Finish(journal.Complete))
+	if _, err := os.Stat(filepath.Dir(m.Part.Parked)); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the directory for disabled manifests still exists: %v", err)
+	}
+}
+
+// withData returns manifests whose etcd has another directory.
+func withData(manifests map[string]string, old, dir string) map[string]string {
+	changed := map[string]string{}
+	for name, text := range manifests {
+		changed[name] = strings.Replace(text, "path: "+old+"\n", "path: "+dir+"\n", 1)
+	}
+	return changed
+}
+
+// A downgrade exchanges the manifests of the upgraded components, and a restore of the old data brings them back.
+func TestReplace(t *testing.T) {
+	t.Parallel()
+	need.Long(t)
+	for _, mode := range []Mode{ModeManifest, ModeSwap} {
+		for _, components := range [][]string{{"etcd"}, {"kube-apiserver"}, {"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"}} {
+			w, old := upgraded(t, components...)
+			newer := manifestsOf(t, w)
+			m := w.machine(t, w.downgrade(t, mode))
+			if d := m.plan.Decision; d.Downgrade != "v1.36.3" || d.TargetVersion != "3.6" || len(m.Part.Replacements) != len(components) {
+				t.Errorf("%s %s: %+v, %+v", mode, components, d, m.Part.Replacements)
+			}
+			kit.Must(t, m.exchangeManifests(t.Context()))
+			m.finishManifests(t)
+			if diff := cmp.Diff(withData(old, m.Part.OldData, m.data()), manifestsOf(t, w)); diff != "" {
+				t.Errorf("%s %s: -want +got\n%s", mode, components, diff)
+			}
+
+			w.reread(t)
+			w.facts.Runs.Path = filepath.Dir(m.Run.Dir())
+			data, err := OldDataOf(m.Run)
+			kit.Must(t, err)
+			request := w.request(mode)
+			request.ManifestsOf = data.Replaced
+			plan, err := Make(t.Context(), w.facts, request)
+			kit.Must(t, err)
+			got, want := manifestsOf(t, w), withData(newer, m.Part.OldData, bare(plan).data())
+			got = withData(got, m.data(), bare(plan).data())
+			for _, r := range plan.Node.Replacements {
+				got[r.Component+".yaml"] = string(r.Manifest.Bytes())
+			}
+			if diff := cmp.Diff(want, got); diff != "" || (plan.Decision.TargetVersion == "3.7") != (components[0] == "etcd") {
+				t.Errorf("%s %s, back for etcd %s: -want +got\n%s", mode, components, plan.Decision.TargetVersion, diff)
+			}
+		}
+	}
+}
+
+// A process that is killed at any step of writing the replacements leaves the enabled manifests alone (I9). Then the
+// step can be repeated or undone (I8).
+func TestReplaceKilled(t *testing.T) {
+	t.Parallel()
+	need.Long(t)
+	w, _ := upgraded(t, "etcd", "kube-apiserver")
+	m := w.machine(t, w.downgrade(t, ModeManifest))
+	kit.Must(t, m.Keep(t.Context()))
+	before, enabled := tree(t, w.dir), manifestsOf(t, w)
+	kit.Must(t, m.stageReplacements(t.Context()))
+	staged := tree(t, w.dir)
+	kit.Must(t, m.RemoveReplacements(t.Context()))
+	for n, killed := 1, true; killed; n++ {
+		for _, repeat := range []bool{false, true} {
+			if killed = m.killedAt(t, n, m.stageReplacements); !killed && n < 5 {
+				t.Fatalf("only %d steps", n)
+			}
+			if diff := cmp.Diff(enabled, manifestsOf(t, w)); diff != "" {
+				t.Fatalf("killed at %d: %s", n, diff)
+			}
+			if repeat {
+				kit.Must(t, m.stageReplacements(t.Context()))
+				if diff := cmp.Diff(staged, tree(t, w.dir)); diff != "" {
+					t.Fatalf("repeated after %d: %s", n, diff)
+				}
+			}
+			kit.Must(t, m.RemoveReplacements(t.Context()))
+			if diff := cmp.Diff(before, tree(t, w.dir)); diff != "" {
+				t.Fatalf("undone after %d: %s", n, diff)
+			}
+		}
+	}
+}
+
+// A node only writes manifests that it finds itself, and only if they are those of the plan (I10).
+func TestReplaceAsPlanned(t *testing.T) {
+	t.Parallel()
+	w, old := upgraded(t, "kube-apiserver")
+	plan := w.downgrade(t, ModeManifest)
+	text, err := plan.Encode()
+	if kit.Must(t, err); strings.Contains(string(text), "kind: Pod") {
+		t.Errorf("the plan contains a manifest: %s", text)
+	}
+	w.write(t, backup+"kube-apiserver.yaml", old["kube-apiserver.yaml"]+"# changed\n")
+	m := w.machine(t, plan)
+	kit.Must(t, m.Keep(t.Context()))
+	if err := m.stageReplacements(t.Context()); !errors.Is(err, ErrChanged) {
+		t.Errorf("staged: %v", err)
+	}
+	if err := plan.Adopt(t.Context(), w.facts); !errors.Is(err, ErrChanged) {
+		t.Errorf("adopted: %v", err)
+	}
+}
+
+// The plan shows which flags and host paths change, except those that have no effect on the restored data.
+func TestDescribe(t *testing.T) {
+	t.Parallel()
+	etcd := func(flags, data, path string) *staticpod.Manifest {
+		return mustParse(t, "apiVersion: v1\nkind: Pod\nmetadata: {name: etcd}\nspec: {containers: [{name: etcd, image: etcd, command: [etcd, --data-dir="+data+", "+flags+
+			"], volumeMounts: [{name: data, mountPath: "+data+"}]}], volumes: [{name: data, hostPath: {path: "+data+"}}, {name: other, hostPath: {path: "+path+"}}]}")
+	}
+	old := downgrade.Manifest{Component: "etcd", Manifest: etcd("--a=1, --b=1", "/old", "/a"), Lost: []string{"resources"}, NotTaken: []string{"env.A"}}
+	r := describe(old, etcd("--a=1, --b=2, --initial-cluster-state=new", "/new", "/b"))
+	if got, want := fmt.Sprint(r.Adds, r.Removes, r.NotTaken), "[--b=1 /a] [--b=2 /b resources] [env.A]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// A downgrade is refused if the manifests have the versions of the snapshot.
+func TestNothingToReplace(t *testing.T) {
+	t.Parallel()
+	w, _ := upgraded(t)
+	request := w.request(ModeManifest)
+	request.Downgrade = true
+	if _, err := Make(t.Context(), w.facts, request); !errors.Is(err, ErrDowngrade) {
+		t.Errorf("got %v", err)
+	}
+}

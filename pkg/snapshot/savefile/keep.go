@@ -1,0 +1,150 @@
+package savefile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
+	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
+)
+
+// ErrKept is returned if the target was not replaced, because it may have better data than the new snapshot. That one
+// is saved under a second name.
+var ErrKept = reason.New(reason.SnapshotKept, "was not replaced")
+
+// secondName returns the path for a snapshot that must not replace the target. It is the same in each run, so that a
+// job does not fill the disk. It keeps the extension of the compression, but a pattern such as *.db does not match it.
+func (t Target) secondName() string {
+	extension := ""
+	if t.Compressed() {
+		extension = filepath.Ext(t.Path)
+	}
+	return strings.TrimSuffix(t.Path, extension) + ".rejected" + extension
+}
+
+// publishBeside gives file the second name, and returns ErrKept with the reason why.
+func (t Target) publishBeside(file *durable.NewFile, why error) error {
+	kept := fmt.Errorf("%s %w: %w", t.Path, ErrKept, why)
+	second := Target{Path: t.secondName(), Force: true, Input: t.Input}
+	err := second.Check()
+	if err == nil {
+		err = file.ReplaceAt(second.Path)
+	}
+	if err != nil {
+		return hint.New(fmt.Errorf("%w; the new snapshot was not saved: %w", kept, err), "save it under another name")
+	}
+
+	old, aside := hint.Path(t.Path), hint.Path(hint.Aside(t.Path))
+	return hint.New(fmt.Errorf("%w; the new snapshot is in %s", kept, second.Path),
+		"check the cluster, because it may have lost data. If the new snapshot is the right one: mv %s %s && mv %s %s",
+		old, aside, hint.Path(second.Path), old)
+}
+
+// reasonToKeep returns why the snapshot saved must not replace the target, or nil. Only an intact snapshot is kept,
+// and a file that cannot be read, because it may be one.
+func (t Target) reasonToKeep(ctx context.Context, saved *snapshot.Status) error {
+	if !t.replaces() {
+		return nil
+	}
+
+	var why error
+	err := t.withOld(ctx, saved.TotalSize, func(old *snapshot.File) (err error) {
+		if why, err = t.objection(old, saved); why == nil {
+			return err
+		}
+		return checkIntact(ctx, old)
+	})
+	switch {
+	case err == nil:
+		return why
+	case errors.Is(err, snapshot.ErrCorrupt), errors.Is(err, snapshot.ErrNotSnapshot), errors.Is(err, snapshot.ErrWrongFile):
+		return nil
+	}
+	return fmt.Errorf("it cannot be compared with the new snapshot: %w", err)
+}
+
+// objection returns why saved is worse than old, or nil. It only reads a few pages.
+func (t Target) objection(old *snapshot.File, saved *snapshot.Status) (why, err error) {
+	if slices.ContainsFunc(saved.Alarms, t.mayBeCorrupt) {
+		return errors.New("the new snapshot may have wrong data, because the cluster has the alarm CORRUPT"), nil
+	}
+
+	facts, err := old.Facts()
+	if err != nil {
+		return nil, err
+	}
+	view, err := old.Keyspace()
+	if err != nil {
+		return nil, err
+	}
+
+	// A raised revision says nothing about the age of the data, so the revisions of the last changes are compared.
+	was, is := cmp.Or(view.RaisedFrom(), view.Revision()), cmp.Or(saved.RaisedFrom, saved.CurrentRevision)
+	if is < was && shareMember(facts.Members, saved.Members) {
+		return fmt.Errorf("it has revision %d, but the new snapshot of the same cluster only has revision %d", was, is), nil
+	}
+	return nil, nil
+}
+
+// mayBeCorrupt reports whether an alarm can mean that the data of the snapshot's member differs from that of the others.
+func (t Target) mayBeCorrupt(a snapshot.Alarm) bool {
+	return a.Alarm == etcdclient.AlarmCorrupt && etcdclient.MayConcern(a.MemberID, t.Member)
+}
+
+// shareMember reports whether two lists have a member in common. One is enough, because a member that lags, or that has
+// started again without its data, does not know the later members.
+func shareMember(a, b []schema.Member) bool {
+	return slices.ContainsFunc(a, func(m schema.Member) bool {
+		return slices.ContainsFunc(b, func(n schema.Member) bool { return m.ID == n.ID })
+	})
+}
+
+// checkIntact returns snapshot.ErrCorrupt if a page of f is damaged, or its SHA-256 is wrong.
+func checkIntact(ctx context.Context, f *snapshot.File) error {
+	status, err := f.ReadStatus(ctx, snapshot.StatusOptions{Digest: true})
+	if err != nil || status.Trailer != snapshot.TrailerMismatched {
+		return err
+	}
+	return f.TrailerError(status.SHA256, status.Trailer)
+}
+
+// withOld calls use with the snapshot in the target. A compressed one is unpacked to where the new snapshot, of size
+// bytes, has had room, because TMPDIR may be too small.
+func (t Target) withOld(ctx context.Context, size int64, use func(*snapshot.File) error) error {
+	_, compressed, err := Measure(t.Path)
+	if err != nil {
+		return err
+	}
+
+	path := t.Path
+	if compressed {
+		plain := t.inTempDir(size)
+		if plain == nil {
+			if plain, err = scratch.NewFile(t.Path); err != nil {
+				return err
+			}
+		}
+		defer plain.Discard()
+		if err := copyFile(ctx, plain.OS(), t.Path); err != nil {
+			return plain.Explain(err)
+		}
+		path = plain.Part()
+	}
+
+	old, err := snapshot.OpenAs(t.Path, path)
+	if err != nil {
+		return err
+	}
+	defer old.Close()
+	return use(old)
+}

@@ -1,0 +1,35 @@
+package datadir
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// MemberDir is the path of the directory that contains "snap" and "wal".
+type MemberDir string
+
+// MemberDirOf returns dir if it contains "snap" and no "member". Otherwise it returns dir/member, which need not exist.
+func MemberDirOf(dir string) MemberDir {
+	member := filepath.Join(dir, "member")
+	if isMissing(member) && !isMissing(MemberDir(dir).Snap()) {
+		return MemberDir(dir)
+	}
+	return MemberDir(member)
+}
+
+// isMissing reports whether path is known not to exist.
+func isMissing(path string) bool {
+	_, err := os.Lstat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// Snap returns the directory with the database and the Raft snapshots.
+func (d MemberDir) Snap() string { return filepath.Join(string(d), "snap") }
+
+// DB returns the path of the database.
+func (d MemberDir) DB() string { return filepath.Join(d.Snap(), "db") }
+
+// WAL returns the directory of the WAL, unless the member has the flag --wal-dir.
+func (d MemberDir) WAL() string { return filepath.Join(string(d), "wal") }

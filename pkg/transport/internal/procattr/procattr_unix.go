@@ -1,9 +1,0 @@
-//go:build unix
-
-// Package procattr returns attributes for processes that have to survive the process that starts them.
-package procattr
-
-import "syscall"
-
-// Process returns attributes for a process that does not receive Ctrl-C and has no terminal.
-func Process() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }

@@ -1,0 +1,104 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/kube/archivepods"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// archiveInstalled is the output of archive install -o json.
+type archiveInstalled struct {
+	cli.TypeMeta
+	URL   string `json:"url"`
+	Nodes int    `json:"nodes"`
+	Ready int    `json:"ready"` // number of archivers that are ready
+	archiveOutlook
+
+	PKI     *archivePKIKept `json:"pki,omitempty"`     // the certificates and keys that this command has stored
+	ReadKey string          `json:"readKey,omitempty"` // file on this machine with a key that decrypts the archive
+
+	target    hint.Target
+	encrypted bool
+	set       string            // the StatefulSet; "" for a control plane
+	pkiStored bool              // keep-pki need not run again
+	onlyOn    notation.NodePath // the directory of the archive, if it is on a disk of the only node
+}
+
+func (a archiveInstalled) Words() string {
+	var p output.Page
+	if a.Ready > 0 {
+		p.Line("archiving to %s, from %s", a.URL, cmp.Or(a.set, output.Count(a.Nodes, "control-plane node")))
+	} else {
+		p.Line("installed, to archive to %s", a.URL)
+	}
+
+	a.describe(&p, a.URL, time.Now())
+	a.describePKI(&p)
+
+	p.Section("To list the backups:")
+	p.Command(hint.Plugin("archive status").For(a.target))
+	if a.onlyOn.Node != "" {
+		p.Line("The backup is lost with %s. Copy it to this machine, now and regularly:", a.onlyOn.Node)
+		p.Command(archivepods.CopyHere(a.onlyOn.String(), a.Jobs).Via(a.target.Flags).For(a.target))
+	}
+	a.describeKey(&p)
+	return p.String()
+}
+
+// describeKey adds the key that must not stay in the cluster.
+func (a archiveInstalled) describeKey(p *output.Page) {
+	switch {
+	case !a.encrypted:
+	case a.ReadKey == "":
+		p.Line("Nothing can be restored without the reading key, which was not found here. Check that you have it outside the cluster:")
+		p.Command(archivecmd.ReadKeyFile)
+	default:
+		p.Line("Nothing can be restored without this key. Keep it safe, outside the cluster:")
+		p.Command(a.ReadKey)
+	}
+}
+
+// readKeyFile returns the absolute path of a file with a key for which the archivers encrypt, or "" if it finds none.
+func (o *ArchiveInstallOptions) readKeyFile(ctx context.Context, in *installation) string {
+	archivers, err := o.archiversKey(ctx, in)
+	if err != nil {
+		return ""
+	}
+
+	for _, file := range []string{o.Archives.KeyFile, archivecmd.ReadKeyFile} {
+		info, err := os.Stat(file)
+		if err != nil {
+			continue
+		}
+		if !info.Mode().IsRegular() { // a pipe cannot be read again
+			continue
+		}
+
+		key, _ := (&archivecmd.Access{KeyFile: file}).Key() // the zero Key reads nothing
+		if key.Reads() && sharesHolder(key, archivers) {
+			path, _ := filepath.Abs(file) // "" without a current directory
+			return path
+		}
+	}
+	return ""
+}
+
+// sharesHolder reports whether two keys encrypt for a common public key, under any name.
+func sharesHolder(a, b archive.Key) bool {
+	public := func(holder string) string { return holder[strings.LastIndexByte(holder, '=')+1:] }
+	return slices.ContainsFunc(a.Holders(), func(own string) bool {
+		return slices.ContainsFunc(b.Holders(), func(other string) bool { return public(own) == public(other) })
+	})
+}

@@ -1,0 +1,326 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcd-restore/etcd-restore/pkg/backup/inventory"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/archivers"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/kube/archivepods"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// NewCmdArchiveStatus returns the command "archive status".
+func NewCmdArchiveStatus(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &ArchiveStatusOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams, Pods: cli.PodOptions{Clients: true}}}
+	cmd := &cobra.Command{
+		Use:         "status [URL]",
+		Short:       "List the backups, and show whether they are up to date",
+		Annotations: map[string]string{cli.AnnotationCluster: "", archivecmd.Itself: "", archivecmd.OnNodes: ""},
+		Long: `Lists the time, size and location of each snapshot. The list needs no key.
+
+Without a URL, the command asks the nodes for their archivers and their nightly
+cron job. If the API servers are down, add --ssh with all nodes. It warns if a
+prune or copy CronJob fails or is overdue. Without a prune CronJob, it estimates
+the archive's growth.
+
+With a bucket or a directory of this machine, it needs no cluster.`,
+		Example: `  kubectl etcd-restore archive status
+  kubectl etcd-restore archive status s3://backups/prod
+  kubectl etcd-restore archive status cp1:/var/backups/etcd
+  kubectl etcd-restore archive status --statefulset milvus/etcd`,
+		Args: optional(oneURL),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o.URL = strings.Join(args, "")
+			return command.Run(cmd, o)
+		},
+	}
+
+	o.AddFlags(cmd.Flags())
+	o.StatefulSet.AddFlags(cmd.Flags())
+	return cmd
+}
+
+// ArchiveStatusOptions contains the flags of archive status.
+type ArchiveStatusOptions struct {
+	*cli.ClusterOptions
+	URL string // "": the backups that the cluster knows
+}
+
+// Run prints the status.
+func (o *ArchiveStatusOptions) Run(ctx context.Context) error {
+	s, err := o.status(ctx)
+	if err != nil {
+		return err
+	}
+	s.hints = o.Hints()
+	s.target = o.Hints()
+	s.estimate(s.URL, s.sample())
+	return o.Print(o.Streams.Out, s)
+}
+
+func (o *ArchiveStatusOptions) status(ctx context.Context) (*archiveStatus, error) {
+	if o.URL == "" {
+		return targetOf(o.ClusterOptions).status(ctx, o)
+	}
+	if err := o.StatefulSet.RefuseNodePaths(o.URL); err != nil {
+		return nil, err
+	}
+
+	archives := &cli.NodeArchives{Access: &o.Archives}
+	if notation.IsNodePath(o.URL) {
+		nodes, err := cli.Open(ctx, o.ClusterOptions)
+		if err != nil {
+			return nil, err
+		}
+		defer o.Disconnect(nodes.Nodes)
+		archives.Fleet = nodes
+	}
+	defer archives.Close()
+	return statusOfList([]listedBackup{list(ctx, archives, o.URL)}, time.Now().UTC().Truncate(time.Second))
+}
+
+func (onHosts) status(ctx context.Context, o *ArchiveStatusOptions) (*archiveStatus, error) {
+	nodes, err := cli.Open(ctx, o.ClusterOptions)
+	if err != nil {
+		return nil, err
+	}
+	defer o.Disconnect(nodes.Nodes)
+
+	plane, err := nodes.Survey(ctx, fleet.SurveyRequest{})
+	if err != nil {
+		return nil, err
+	}
+
+	archive := archiveOf(plane)
+	known := plane.KnownBackups()
+	hasCron := slices.ContainsFunc(known, func(k inventory.KnownBackup) bool { return k.By == inventory.ByCron })
+	if archive == nil && !hasCron {
+		if len(known) > 0 && o.Format == cli.Text {
+			o.Say("To list what the last archiver has stored:")
+			fmt.Fprintln(o.Streams.ErrOut, "  "+output.Clean(hint.Plugin("archive status", known[0].Location).For(o)))
+		}
+		if err := fleet.Unasked(nodes.Nodes); err != nil { // another node may have an archiver
+			return nil, err
+		}
+		return nil, o.noArchiver(plane)
+	}
+
+	archives := &cli.NodeArchives{Access: &o.Archives, Fleet: nodes, Plane: plane}
+	defer archives.Close()
+	backups := listKnown(ctx, archives, known)
+	if archive == nil {
+		return statusOfList(backups, plane.Time)
+	}
+
+	archive.Backups = backups
+	archive.JobsUnknown = "the archivers are not pods, and systemd timers are not checked"
+	if slices.ContainsFunc(archive.Nodes, func(n archivers.Archiver) bool { return n.Pod }) {
+		archive.Jobs, archive.JobsUnknown = o.JobStates(ctx, plane)
+	}
+	return archive, nil
+}
+
+// noArchiver returns the error if no node has reported an archiver. It only advises to install archivers if the
+// nodes on which they would run have answered.
+func (o *ArchiveStatusOptions) noArchiver(plane *topology.ControlPlane) error {
+	const ssh = "add the control-plane nodes, where archivers run: --ssh root@HOST,root@HOST ..."
+	var silent []string
+	asked := false
+	for _, n := range plane.Nodes {
+		if n.Report == nil {
+			silent = append(silent, n.Name)
+		}
+		asked = asked || archivers.MayRunOn(n)
+	}
+
+	switch {
+	case asked || archivers.LastURL(plane) != "":
+		return output.WithHint(errNoArchive, "%s", o.begin(plane))
+	case len(silent) > 0:
+		return output.WithHint(fmt.Errorf("it is not known whether this cluster is archived: no answer from %s", notation.List(silent)), ssh)
+	}
+	return output.WithHint(errors.New("it is not known whether this cluster is archived: only etcd hosts were asked, and they run no archiver"), "%s; %s", ssh, withoutKubernetes())
+}
+
+// begin returns how to install archivers, or how to repair the cluster first.
+func (o *ArchiveStatusOptions) begin(plane *topology.ControlPlane) string {
+	url := archivers.LastURL(plane)
+	if url == "" {
+		return "to archive this cluster: " + archivers.FirstInstall(plane).For(o)
+	}
+	if state := plane.Verdict.State; state != topology.StateHealthy && state != topology.StateExternal {
+		return fmt.Sprintf("the last archiver wrote to %s; first repair the cluster: %s", output.Quote(url), hint.Plugin("status").For(o))
+	}
+	return "to archive this cluster: " + hint.Plugin("archive install", url).For(o)
+}
+
+// archiveStatus is the output of archive status -o json.
+type archiveStatus struct {
+	cli.TypeMeta
+	archivers.Status
+	archiveOutlook
+	Backups []listedBackup `json:"backups,omitempty"` // the archive of the archivers first
+
+	target  hint.Target
+	hints   hint.Target
+	setLogs string // command for the log of a StatefulSet's archiver; "" for a control plane
+}
+
+// archiveOf returns the state of the cluster's archive, or nil if there is no archiver.
+func archiveOf(plane *topology.ControlPlane) *archiveStatus {
+	s := archivers.StatusOf(plane)
+	if s == nil {
+		return nil
+	}
+	return &archiveStatus{TypeMeta: cli.Kind("ArchiveStatus"), Status: *s}
+}
+
+// late adds a warning if the archive is behind, with what is known about the cause.
+func (a *archiveStatus) late(p *output.Page) {
+	if !a.Late {
+		return
+	}
+	const warning = "NOT ARCHIVING: "
+	if slices.ContainsFunc(a.Nodes, func(n archivers.Archiver) bool { return n.Trouble != "" }) {
+		p.Fact("Warning:", warning+"the errors of the archivers are below")
+		return
+	}
+
+	cause := "no archiver reports an error"
+	if i := slices.IndexFunc(a.Nodes, func(n archivers.Archiver) bool { return n.Spooled > 0 }); i >= 0 {
+		cause = fmt.Sprintf("the backup storage has not confirmed %s from %s, so it is slow or does not answer", output.Size(a.Nodes[i].Spooled), a.Nodes[i].Node)
+	} else if a.Until == nil {
+		cause = "the first snapshot is not stored yet"
+	}
+
+	p.Fact("Warning:", warning+"%s. See the logs of the archivers:", cause)
+	switch {
+	case a.setLogs != "":
+		p.Command(a.setLogs)
+	case a.Nodes[0].Pod:
+		p.Command("kubectl -n " + archivepods.Namespace + " logs --prefix -l app.kubernetes.io/name=" + archivepods.Name)
+	default:
+		p.Command("journalctl -u etcd-archive")
+	}
+}
+
+// location returns the archive of the archivers as an argument for this machine.
+func (a *archiveStatus) location() string {
+	if len(a.Backups) == 0 {
+		return a.URL
+	}
+	return cmp.Or(a.Backups[0].Location, a.URL)
+}
+
+// drilled adds when a restore was last tested.
+func (a *archiveStatus) drilled(p *output.Page) {
+	if a.URL == "" {
+		return
+	}
+	said := "none is recorded"
+	if a.Drilled != nil {
+		said = "passed " + notation.Period(max(0, a.Time.Sub(*a.Drilled))) + " ago"
+	}
+	if a.Drilled == nil || a.Time.Sub(*a.Drilled) > archivers.DrillEvery {
+		said += ". To check that you still have the right key, test a restore:"
+		defer p.Command(hint.Plugin("archive drill", a.location()).For(a.hints))
+	}
+	p.Fact("Restore test:", "%s", said)
+}
+
+func (a *archiveStatus) Words() string {
+	var p output.Page
+	if len(a.Nodes) > 0 {
+		a.describeArchivers(&p)
+	}
+
+	for i, b := range a.Backups {
+		if i > 0 || len(a.Nodes) > 0 {
+			p.Raw("")
+		}
+		if b.Writer != nil && b.Writer.By == inventory.ByArchiver && len(a.Nodes) == 0 {
+			listFact(&p, "Archive:", "NOT ARCHIVING: no archiver runs. The last one wrote to "+b.Location)
+		}
+		b.describe(&p, a.Time, a.target)
+	}
+	return p.String()
+}
+
+func (a *archiveStatus) describeArchivers(p *output.Page) {
+	p.Fact("Archive:", "%s", cmp.Or(a.URL, "unknown: no archiver answers"))
+	p.Fact("Latest data:", "revision %d, %s", a.Revision, results.ArchiveLag(&a.Status))
+	a.late(p)
+	if a.Proven != nil {
+		p.Fact("Verification:", "the archive matched a snapshot from another member %s ago", notation.Period(a.Time.Sub(*a.Proven)))
+	}
+	a.drilled(p)
+	a.keptPKI(p)
+	a.describe(p, a.URL, a.Time)
+
+	for _, r := range a.Risks {
+		switch {
+		case r.Fix != "":
+			p.Fact("Risk:", "%s. To fix this:", r.Text)
+			p.Command(r.Fix)
+		default:
+			p.Fact("Risk:", "%s", r.Text) // nothing, if it is unknown
+		}
+	}
+
+	rows := [][]string{{"NODE", "ARCHIVER", "NOT STORED"}}
+	if a.setLogs != "" {
+		rows[0] = []string{"POD", "STATE", "NOT STORED"}
+	}
+	for _, n := range a.Nodes {
+		does := "standby"
+		switch {
+		case n.Writing && a.Late:
+			does = "lagging"
+		case n.Writing:
+			does = "active"
+		case n.URL == "":
+			does = "no answer"
+		}
+		rows = append(rows, []string{n.Node, does, output.Size(n.Spooled)})
+	}
+	p.Raw("")
+	p.Table(rows)
+
+	for _, n := range a.Nodes {
+		if n.Trouble != "" {
+			p.Fold("", "  ", fmt.Sprintf("%s: %s", n.Node, n.Trouble))
+		}
+	}
+	if len(a.Missing) > 0 {
+		p.Line("no archiver answers on %s. If a node is new, install its archiver:", strings.Join(a.Missing, ", "))
+		p.Command(hint.Plugin("archive install", cmp.Or(a.URL, "URL")).For(a.hints))
+	}
+}
+
+func (a *archiveStatus) keptPKI(p *output.Page) {
+	todo := results.PKIProblem(a.PKI)
+	switch {
+	case a.PKI == nil:
+	case todo == "":
+		p.Fact("PKI backup:", "certificates and keys were backed up %s ago", notation.Period(max(0, a.Time.Sub(*a.PKI.Time))))
+	default:
+		p.Fact("PKI backup:", "%s:", todo)
+		p.Command(hint.Plugin("archive keep-pki", a.URL).For(a.hints))
+	}
+}

@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
+)
+
+// RebuildOptions contains the flags for the rebuild of a control plane on new machines.
+type RebuildOptions struct {
+	PKI             string
+	Config          string
+	Endpoint        string
+	Destroyed       []string
+	IgnorePreflight []string
+	Network         string
+}
+
+// AddFlags adds the flags to fs.
+func (o *RebuildOptions) AddFlags(fs *pflag.FlagSet) {
+	fs.StringVar(&o.PKI, "pki", "", "`DIR` with the old ca, front-proxy-ca, etcd/ca and sa, as in kubeadm's certificatesDir, or the files that keep-pki wrote (default: the files in the archive, or else "+nodesetup.DefaultCertificates+")")
+	fs.StringVar(&o.Config, "kubeadm-config", "", "`FILE` with the old ClusterConfiguration, if it is missing or encrypted in the snapshot")
+	fs.StringVar(&o.Endpoint, "endpoint", "", "new address `HOST:PORT` of the API server, if it has changed")
+	fs.StringVar(&o.Network, "network", "", "`CIDR` in which the machines reach each other (default: the network of their default route)")
+	fs.StringSliceVar(&o.Destroyed, "assert-destroyed", nil, "confirm that the old members `NAMES` will never run with their data again")
+	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "`CHECKS` of kubeadm whose errors are only warnings, or all")
+}
+
+// Words returns the flags as the user would type them.
+func (o *RebuildOptions) Words() string {
+	return hint.Command{}.Flag("pki", o.PKI).Flag("kubeadm-config", o.Config).Flag("endpoint", o.Endpoint).Flag("network", o.Network).
+		List("assert-destroyed", o.Destroyed).List("ignore-preflight-errors", o.IgnorePreflight).Words()
+}
+
+// CheckLater returns an error if the snapshot at path is from an earlier point in time of an archive,
+// and machines have joined the control plane since then that the user did not name as destroyed.
+func (o *RebuildOptions) CheckLater(ctx context.Context, archives *archivecmd.Access, path string, say func(format string, args ...any)) error {
+	var refused error
+	err := archives.Newest(ctx, path, func(file string) error {
+		newest, err := snapshot.OpenContext(ctx, file)
+		if err != nil {
+			return err
+		}
+		defer newest.Close()
+		refused = noderebuild.CheckDestroyed(ctx, newest, o.Destroyed)
+		return nil
+	})
+
+	if err != nil && ctx.Err() == nil { // the newest state may be damaged
+		say("warning: it is not known which machines have joined the control plane since that point in time: %v. These machines must not run with their data again either", err)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return refused
+}
+
+// ReadConfig returns the content of the file in --kubeadm-config, or "".
+func (o *RebuildOptions) ReadConfig() (string, error) {
+	if o.Config == "" {
+		return "", nil
+	}
+	text, err := bounded.ReadFile(o.Config, bounded.File)
+	if errors.Is(err, bounded.ErrTooLarge) {
+		return "", exitcode.Usage(fmt.Errorf("--kubeadm-config: %w", err))
+	}
+	return string(text), err
+}

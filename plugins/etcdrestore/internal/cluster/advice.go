@@ -1,0 +1,424 @@
+package cluster
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/archivers"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	helperpod "github.com/etcd-restore/etcd-restore/pkg/link/pod"
+	"github.com/etcd-restore/etcd-restore/pkg/link/ssh"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// advice writes commands that the user can paste, with the flags for the same nodes.
+type advice struct {
+	*cli.ClusterOptions
+	members string        // value of --members
+	again   *hint.Command // asks the nodes again; nil is status
+}
+
+// look returns the command that asks the nodes again, with these flags for the connection.
+func (o advice) look(flags string) string {
+	return cmp.Or(o.again, new(hint.Plugin("status"))).Via(flags).For(o)
+}
+
+// Commands converts the steps of the verdict to commands that the user can paste.
+func (o advice) Commands(plane *topology.ControlPlane) []string {
+	return o.CommandsFor(plane, plane.Verdict.Steps)
+}
+
+// CommandsFor is like Commands for other steps.
+func (o advice) CommandsFor(plane *topology.ControlPlane, steps []topology.Step) []string {
+	return targetOf(o.ClusterOptions).commands(o, plane, steps)
+}
+
+func (onHosts) commands(o advice, plane *topology.ControlPlane, steps []topology.Step) (all []string) {
+	if plane.Verdict.State == topology.StateUnknown && !anyAnswered(plane) {
+		if wayIn := cli.InNode(o.ClusterOptions); wayIn != nil {
+			return wayIn
+		}
+		if len(o.SSH) == 0 {
+			return append(all, o.look(o.overSSH(plane)))
+		}
+
+		for i := range plane.Nodes { // ssh prints more details, and asks about unknown host keys
+			if n := &plane.Nodes[i]; n.State == topology.Unreached || n.State == topology.NoReport {
+				all = append(all, o.login(n))
+			}
+		}
+		return append(slices.DeleteFunc(all, func(c string) bool { return c == "" }), o.status(plane))
+	}
+
+	return o.steps(plane, steps, o.command)
+}
+
+// steps returns the command for each step that has one. saved is the file that the step save creates.
+func (o advice) steps(plane *topology.ControlPlane, steps []topology.Step, command func(_ *topology.ControlPlane, _ topology.Step, saved string) string) []string {
+	all := []string{}
+	for _, s := range steps {
+		if s.Do == topology.DoLogin && cli.InNode(o.ClusterOptions) != nil {
+			return append(all, cli.InNode(o.ClusterOptions)...)
+		}
+		if c := command(plane, s, snapshotName(plane)); c != "" {
+			all = append(all, c)
+		}
+	}
+	if url := archivers.EndedURL(plane); url != "" && plane.Verdict.State == topology.StateHealthy {
+		all = append(all, hint.Plugin("archive install", url).For(o))
+	}
+	return all
+}
+
+func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved string) string {
+	switch s.Do {
+	case topology.DoWatch:
+		return hint.Plugin("status").Switch("watch").For(o)
+	case topology.DoStatus:
+		return o.status(plane)
+	case topology.DoCheck:
+		return hint.Plugin("check").For(o)
+	case topology.DoResume, topology.DoRollback:
+		return hint.Plugin(string(s.Do), s.Arg).For(o)
+	case topology.DoSave:
+		return saveCommand(plane, s, saved).For(o)
+	case topology.DoPlan:
+		return hint.Plugin("plan", o.planned(plane, s.Arg, saved)).Flag("members", o.members).Shell(exclusionFlags(plane)).For(o)
+	case topology.DoFixPaths:
+		return hint.Plugin("fix-paths").Switch("yes").For(o)
+	case topology.DoRebuild:
+		return hint.Plugin("rebuild", "SNAPSHOT").For(o)
+	case topology.DoLeaveOut:
+		return hint.Plugin("plan").Switch("help").For(o)
+	case topology.DoLogin:
+		if len(o.SSH) == 0 {
+			return o.look(o.overSSH(plane))
+		}
+		return o.login(plane.Node(s.Node))
+	case topology.DoRejoin:
+		return o.Rejoin(plane, s.Node)
+	case topology.DoOn:
+		return o.on(plane.Node(s.Node), s.Arg)
+	case topology.DoFetch:
+		dir := notation.NodePath{Node: s.Node, File: s.Arg}.String()
+		return hint.Plugin("save", path.Base(s.Arg)+".db").Flag("node", dir).Flag("tail", "include").For(o)
+	case topology.DoSalvage:
+		dir := notation.NodePath{Node: s.Node, File: s.Arg}.String()
+		return hint.Plugin("save", dir+".db").Flag("node", dir).Flag("tail", "include").For(o)
+	case topology.DoNote:
+		return "# " + s.Arg + ":"
+	case topology.DoAsk:
+		return o.askHosts(plane, s)
+	case topology.DoRemove:
+		return o.etcdctl(plane, "", "member remove "+output.Quote(s.Arg))
+	case topology.DoEtcdctl:
+		return o.etcdctl(plane, s.Node, s.Arg)
+	}
+	return s.Arg
+}
+
+// saveCommand returns the command for a step that saves a snapshot.
+func saveCommand(plane *topology.ControlPlane, s topology.Step, file string) hint.Command {
+	if s.Arg != "" {
+		file = strings.TrimSuffix(file, ".db") + "-" + s.Arg + ".db"
+	}
+	save := hint.Plugin("save", file).Flag("node", s.Node)
+
+	n, salvage := plane.Node(s.Node), plane.Verdict.Salvage
+	fromDisk := n != nil && n.Report != nil && n.Report.Health.Error != ""
+	switch {
+	case salvage == nil && fromDisk:
+		return save.Flag("tail", "include")
+	case salvage == nil, salvage.Running && plane.Node(salvage.From).State != topology.Hanging: // an earlier step stops a hanging etcd
+		return save
+	case !salvage.Majority:
+		save = save.Flag("tail", "include")
+	}
+	return save.When(salvage.Damaged && !salvage.Repair, "allow-partial").Flag("base", salvage.Base)
+}
+
+// askHosts returns the command that repeats the diagnosis with the additional hosts of a step.
+func (o advice) askHosts(plane *topology.ControlPlane, s topology.Step) string {
+	hosts := strings.Fields(s.Arg)
+	if len(o.SSH) == 0 && !o.Local {
+		var others topology.ControlPlane
+		if plane.Kubernetes == nil || len(plane.External()) == 0 { // otherwise, helper pods reach the control-plane nodes
+			inStep := func(n topology.Node) bool { return slices.Contains(strings.Fields(s.Node), n.Name) }
+			others.Nodes = slices.DeleteFunc(slices.Clone(plane.Nodes), inStep)
+		}
+		return o.look(o.overSSH(&others, hosts...))
+	}
+	for i := range hosts {
+		hosts[i] = userOf(o.ClusterOptions) + hosts[i]
+	}
+	return o.status(plane, hosts...)
+}
+
+// login returns the command that shows why a node cannot be asked, or "" if only --ssh-sudo is missing.
+func (o advice) login(n *topology.Node) string {
+	if n != nil && cli.NeedsSudo(o.ClusterOptions, n.Host) {
+		return ""
+	}
+	return o.on(n, "true")
+}
+
+// status returns the command that asks the nodes again, with --ssh-sudo if one of them needs it.
+func (o advice) status(plane *topology.ControlPlane, moreHosts ...string) string {
+	needsSudo := func(n topology.Node) bool { return !n.Excluded && cli.NeedsSudo(o.ClusterOptions, n.Host) }
+	return o.look(o.Way(moreHosts...) + hint.Command{}.When(slices.ContainsFunc(plane.Nodes, needsSudo), "ssh-sudo").Words())
+}
+
+// anyAnswered reports whether any node has answered.
+func anyAnswered(plane *topology.ControlPlane) bool {
+	return slices.ContainsFunc(plane.Nodes, func(n topology.Node) bool {
+		return n.Report != nil || n.State == topology.Bare
+	})
+}
+
+// overSSH returns the flags for a connection to the nodes, and to other hosts, over ssh.
+func (o advice) overSSH(plane *topology.ControlPlane, others ...string) string {
+	var hosts []string
+	for _, n := range plane.Nodes {
+		hosts = append(hosts, "root@"+cmp.Or(n.Host, n.Name))
+	}
+	for _, host := range others {
+		if plane.Node(host) == nil {
+			hosts = append(hosts, "root@"+host)
+		}
+	}
+	return cmp.Or(cli.OverSSH(hosts...), " --ssh root@HOST,root@HOST,root@HOST") + o.Connection()
+}
+
+// planned returns the snapshot for plan: the given one, or the one that save will create.
+func (o advice) planned(plane *topology.ControlPlane, given, saved string) string {
+	switch {
+	case given != "":
+		return given
+	case plane.Verdict.Salvage != nil, plane.Verdict.State == topology.StateSplit, plane.Divergent:
+		return saved
+	}
+	return "SNAPSHOT"
+}
+
+// exclusionFlags returns the flags that leave out nodes which would block a restore.
+func exclusionFlags(plane *topology.ControlPlane) string {
+	excluded, destroyed := plane.ToLeaveOut()
+	return hint.Command{}.Flag("exclude-node", excluded...).Flag("assert-destroyed", destroyed...).Words()
+}
+
+// on returns a command that runs on a node, over ssh if the user connects that way.
+func (o advice) on(n *topology.Node, command string) string {
+	if n == nil {
+		return ""
+	}
+	for _, host := range o.SSH {
+		if ssh.NameOf(host) != n.Host {
+			continue
+		}
+
+		login := "ssh "
+		if cli.SudoAsks(o.ClusterOptions) || opensEditor(command) {
+			login += "-t "
+		}
+		if o.SSHConfig != "" {
+			login += "-F " + output.Quote(o.SSHConfig) + " "
+		}
+
+		if o.SSHSudo {
+			command = asRoot(command)
+		}
+		if strings.ContainsAny(command, "$'|;&") { // the local shell would interpret these characters
+			command = output.Quote(command)
+		}
+		return login + output.Quote(host) + " " + command
+	}
+	return fmt.Sprintf("%s  # on %s", command, n.Name)
+}
+
+// asRoot returns a command line that runs all programs of the given one with sudo.
+func asRoot(command string) string {
+	if several := strings.ContainsAny(command, "$|;&"); several && !strings.HasPrefix(command, "sh -c ") {
+		return "sudo sh -c " + output.Quote(command)
+	}
+	return "sudo " + command
+}
+
+// etcdctl returns the command that runs etcdctl on a serving member, or on the given node. It runs in
+// etcd's pod if Kubernetes has one and an API server answers, and otherwise on the node.
+func (o advice) etcdctl(plane *topology.ControlPlane, node, args string) string {
+	for i := range plane.Nodes {
+		n := &plane.Nodes[i]
+		selected := n.Name == node
+		if node == "" {
+			selected = n.State == topology.Serving
+		}
+		if !selected {
+			continue
+		}
+
+		noKubectl := plane.Kubernetes == nil || plane.Kubernetes.Unproven
+		noPod := n.Report != nil && (!n.Report.Etcd.Runner().InPod() || !n.Report.Role.HasAPIServer())
+		if noKubectl || noPod {
+			return o.on(n, results.InEtcd(n.Report, args))
+		}
+
+		for _, pod := range plane.Kubernetes.Pods {
+			if plane.Node(pod.Node) == n {
+				return o.Kubectl("-n kube-system exec " + output.Quote(pod.Name) + " -- " + setupOf(n).Etcdctl(args))
+			}
+		}
+	}
+	return ""
+}
+
+// setupOf returns the setup of a node, or nil if the node has not reported one.
+func setupOf(n *topology.Node) *nodesetup.Setup {
+	if n.Report == nil {
+		return nil
+	}
+	return n.Report.Setup
+}
+
+// changeCluster returns a kubectl command that changes the cluster of these nodes. The user's
+// kubeconfig may belong to another cluster with the same names. Unless the API server is known to be
+// the right one, the command runs on a node.
+func (o advice) changeCluster(plane *topology.ControlPlane, args string) string {
+	throughKubernetes := len(o.SSH) == 0 && !o.Local
+	if proven := plane != nil && plane.Kubernetes != nil && !plane.Kubernetes.Unproven; throughKubernetes || proven {
+		return o.Kubectl(args)
+	}
+	if plane != nil {
+		for i := range plane.Nodes {
+			if n := &plane.Nodes[i]; n.Report != nil && n.Report.Role.HasAPIServer() && !n.Excluded {
+				return o.on(n, n.Report.Setup.Kubectl(args))
+			}
+		}
+	}
+	return cli.OwnKubectl + args + "  # on a control-plane node"
+}
+
+// Rejoin returns the command that brings a node back, with the flags for a connection to all
+// nodes including this one.
+func (o advice) Rejoin(plane *topology.ControlPlane, name string) string {
+	if plane != nil {
+		if n := plane.Node(name); n != nil { // name may be the name of the node's etcd member
+			name = n.Name
+		}
+	}
+
+	rejoin := hint.Plugin("rejoin", name)
+	text := rejoin.For(o)
+	if len(o.SSH) == 0 {
+		return text // helper pods reach every node; with --local alone there is no other node
+	}
+
+	host := hostOf(plane, name)
+	switch {
+	case host == "":
+		return rejoin.Via(o.Way(cli.AnyHost)).For(o)
+	case slices.ContainsFunc(o.SSH, func(given string) bool { return ssh.NameOf(given) == host }):
+		return text // the flags contain its --ssh already
+	case plane.Node(name).Host != "": // it is this machine
+		return text
+	}
+	return rejoin.Via(o.Way(userOf(o.ClusterOptions) + host)).For(o)
+}
+
+// hostOf returns the host of a node: its name in the transport, or else the host in its peer URL.
+func hostOf(plane *topology.ControlPlane, name string) string {
+	if plane == nil {
+		return ""
+	}
+	n := plane.Node(name)
+	if n == nil {
+		return ""
+	}
+
+	if n.Host != "" || n.Member == nil || len(n.Member.PeerURLs) == 0 {
+		return n.Host
+	}
+	u, err := url.Parse(n.Member.PeerURLs[0])
+	if err != nil {
+		return ""
+	}
+	return u.Hostname()
+}
+
+// userOf returns the user in the first --ssh, as a guess for other hosts.
+func userOf(o *cli.ClusterOptions) string {
+	if len(o.SSH) > 0 {
+		if user, _, found := strings.Cut(strings.TrimPrefix(o.SSH[0], "ssh://"), "@"); found {
+			return user + "@"
+		}
+		return ""
+	}
+	return "root@"
+}
+
+// withHosts adds the hosts of these nodes, because a node that was not reached is only known by its
+// host.
+func withHosts(plane *topology.ControlPlane, names []string) []string {
+	all := slices.Clone(names)
+	for _, name := range names {
+		if host := hostOf(plane, name); host != "" && host != name {
+			all = append(all, host)
+		}
+	}
+	return all
+}
+
+// PlanAgain returns the command that makes a new plan with the choices of a stored one.
+func (o advice) PlanAgain(snapshot string, stored *clusterrestore.Plan) string {
+	return hint.Plugin("plan", snapshot).Shell(storedFlags(stored)).For(o)
+}
+
+// storedFlags returns the flags with which a plan in a file was made.
+func storedFlags(p *clusterrestore.Plan) string {
+	d := &p.Decision
+	return hint.Command{}.Flag("exclude-node", p.Excluded...).Flag("assert-destroyed", d.Destroyed...).
+		When(d.Snapshot.SkipHashCheck, "skip-hash-check").When(d.Downgrade != "", "downgrade").Words()
+}
+
+// deniedSteps returns the steps in the hint of an error if an API server denies access to the nodes.
+func deniedSteps(why error, hints hint.Target) (steps []string) {
+	denials := []error{helperpod.ErrCredentials, helperpod.ErrFull, helperpod.ErrForbidden, helperpod.ErrAdmission}
+	if !slices.ContainsFunc(denials, func(known error) bool { return errors.Is(why, known) }) {
+		return nil
+	}
+
+	var commands []string
+	text := hint.AdviceOf(why).Text(func(c hint.Command) string {
+		commands = append(commands, c.For(hints))
+		return "\n" + c.For(hints) + "\n"
+	})
+
+	for line := range strings.Lines(text) {
+		if line = strings.Trim(line, "; \n"); slices.Contains(commands, line) {
+			steps = append(steps, line)
+		} else if line != "" {
+			steps = append(steps, strings.Split("# "+strings.ReplaceAll(line, "; ", "\n# "), "\n")...)
+		}
+	}
+	return steps
+}
+
+// opensEditor reports whether a command needs a terminal.
+func opensEditor(command string) bool {
+	args := strings.Fields(command)
+	if len(args) == 0 {
+		return false
+	}
+	kubectlEdit := args[0] == "kubectl" && slices.Contains(args, "edit")
+	return args[0] == "vi" || kubectlEdit
+}

@@ -1,0 +1,152 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+)
+
+// NewCmdCheck returns the command "check".
+func NewCmdCheck(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := &CheckOptions{ClusterOptions: &cli.ClusterOptions{Options: opts, Streams: streams}}
+	cmd := &cobra.Command{
+		Use:   "check [RUN]",
+		Short: "Check that the control plane is healthy",
+		Long: `The checks change nothing. They cover:
+
+  etcd        the planned members, one leader, the same data on all members, no
+              alarms, and a revision above those of the old cluster, whose
+              watches end with "compacted"
+  Kubernetes  all API servers are ready, and controllers and kubelets renew
+              their leases
+  nodes       kubeadm's configuration matches the manifests, and no temporary
+              files are left
+
+Each line shows its evidence. RUN is the ID of a restore, by default the last
+one. Without a restore, the checks that need one are skipped.
+
+` + cli.CheckCodes,
+		Example: `  kubectl etcd-restore check --ssh root@cp1,root@cp2,root@cp3
+
+  # cp3 is down, and was excluded from the restore
+  kubectl etcd-restore check --ssh root@cp1,root@cp2 --exclude-node cp3`,
+		Args:              command.Between(0, 1, "one RUN"),
+		Annotations:       map[string]string{cli.AnnotationCluster: ""},
+		ValidArgsFunction: cli.CompleteOnce(completeRuns(o.ClusterOptions)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := o.Validate(); err != nil {
+				return command.UsageError(cmd, err)
+			}
+			return o.Run(cmd.Context(), cli.RunArgument(args))
+		},
+	}
+
+	o.AddFlags(cmd.Flags())
+	command.Must(registerNodes(o.ClusterOptions, cmd))
+	return cmd
+}
+
+// CheckOptions contains the flags of check.
+type CheckOptions struct {
+	*cli.ClusterOptions
+	cli.WaitOptions
+	ExcludeNode []string
+}
+
+// AddFlags adds the flags to fs.
+func (o *CheckOptions) AddFlags(fs *pflag.FlagSet) {
+	o.ClusterOptions.AddFlags(fs)
+	o.StatefulSet.AddFlags(fs)
+	o.WaitOptions.AddFlags(fs)
+	fs.StringArrayVar(&o.ExcludeNode, "exclude-node", nil, "exclude this `NODE` (repeatable)")
+}
+
+// Validate reports invalid and conflicting flags.
+func (o *CheckOptions) Validate() error {
+	if o.Wait < 0 {
+		return errors.New("--wait must not be negative")
+	}
+	return o.ClusterOptions.Validate()
+}
+
+// Run checks the control plane.
+func (o *CheckOptions) Run(ctx context.Context, run string) error {
+	o.Workers = true
+	nodes, err := cli.Open(ctx, o.ClusterOptions)
+	if err != nil {
+		return err
+	}
+	defer nodes.Close()
+
+	rounds := nodes.Rounds(run)
+	answered := o.Waiting("the nodes to answer")
+	report, err := o.Until(ctx, func(ctx context.Context) (*proof.Report, error) {
+		facts, err := rounds.Facts(ctx, o.ExcludeNode)
+		if err != nil {
+			return nil, err
+		}
+		status, plane, err := o.status(ctx, nodes, facts)
+		if err != nil {
+			return nil, err
+		}
+
+		report := rounds.Evaluate(ctx, facts, proof.Scope{Excluded: withHosts(plane, o.ExcludeNode), Hints: o.Hints()})
+		report.Results = slices.Insert(report.Results, 0, status)
+		return report, nil
+	})
+	answered()
+	if err != nil {
+		return err
+	}
+
+	if err := o.Print(o.Streams.Out, results.CheckReport{TypeMeta: cli.Kind("Check"), Report: report}); err != nil {
+		return err
+	}
+	return report.Err()
+}
+
+// status returns the verdict of the command status as the first check. Only status gives advice, so
+// that there are no contradictions.
+func (o *CheckOptions) status(ctx context.Context, f *fleet.Fleet, facts []proof.Facts) (proof.Result, *topology.ControlPlane, error) {
+	request := fleet.SurveyRequest{Choice: topology.Choice{Exclude: o.ExcludeNode}, Compare: true, OnlyShown: true}
+	for _, n := range facts {
+		request.Hashes = append(request.Hashes, n.Hashes...)
+	}
+
+	plane, err := f.Survey(ctx, request)
+	if err != nil {
+		return proof.Result{}, nil, err
+	}
+
+	next := hint.Plugin("status").For(o)
+	if steps := (advice{ClusterOptions: o.ClusterOptions}).Commands(plane); len(steps) == 1 || plane.Verdict.OnlyChecked {
+		next = strings.Join(steps, "; ")
+	}
+	if onlyUpgradeIsAtRisk(plane) {
+		next = "" // the check DataDir has the command
+	}
+	return proof.StatusResult(plane.Verdict.State, plane.Verdict.Message, next), plane, nil
+}
+
+// onlyUpgradeIsAtRisk reports whether all members serve, and each problem is older data that the next upgrade would use.
+func onlyUpgradeIsAtRisk(plane *topology.ControlPlane) bool {
+	atRisk := 0
+	for _, n := range plane.Nodes {
+		if n.Report != nil && n.Report.Data.UpgradeData != "" {
+			atRisk++
+		}
+	}
+	return atRisk > 0 && len(plane.Findings) <= atRisk && plane.Verdict.Serving == plane.Verdict.Voters
+}

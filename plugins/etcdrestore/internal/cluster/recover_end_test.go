@@ -1,0 +1,198 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
+)
+
+// newRecovering returns a call of recover with an argument, and without nodes.
+func newRecovering(t *testing.T, backup string) *recovering {
+	t.Helper()
+	s, _ := saver(t, "")
+	return &recovering{RecoverOptions: &RecoverOptions{ClusterOptions: s.ClusterOptions, Backup: backup}, fleet: fleettest.New()}
+}
+
+// planeIn returns the diagnosis of three nodes in a situation.
+func planeIn(t *testing.T, situation string) *topology.ControlPlane {
+	t.Helper()
+	plane, err := topology.New(topologytest.Situation(t, 3, situation), topology.Choice{})
+	kit.Must(t, err)
+	return plane
+}
+
+// fleetIn returns three nodes that report a situation, and fail all other requests.
+func fleetIn(t *testing.T, r *recovering, situation string) *fleet.Fleet {
+	t.Helper()
+	nodes := &fleet.Nodes{}
+	for i, a := range topologytest.Situation(t, 3, "all well").Answers {
+		nodes.All = append(nodes.All, &fleettest.Node{Host: a.Host, Answer: func(args []string) (any, error) {
+			if !slices.Contains(args, "status") {
+				return nil, errors.New("only the status is known")
+			}
+			return nodeapi.Status{Report: *topologytest.Situation(t, 3, situation).Answers[i].Report}, nil
+		}})
+	}
+	return cli.Fleet(&r.ClusterOptions, nodes)
+}
+
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+// TestAdviceAtTheEnd checks that recover prints what status knows about a healthy cluster, and offers the unused backup.
+func TestAdviceAtTheEnd(t *testing.T) {
+	t.Parallel()
+	for situation, want := range map[string]string{
+		"unauthorized":       "does not accept your kubeconfig copy a new one from a control-plane node: /etc/kubernetes/admin.conf",
+		"data of another CA": "help control-plane-lost",
+		"once archived":      "archive install s3://backups/prod",
+		"all well":           "# only to go back in time: kubectl etcd-restore restore a.db",
+	} {
+		r := newRecovering(t, "a.db")
+		r.fleet = checkedFleet(r, func(*proof.Facts) {})
+		kit.Must(t, r.end(t.Context(), remedy.Choose(planeIn(t, situation), true)))
+
+		r.report.Remedies = []*screen{{Does: "rejoin cp3"}}
+		for _, r.report.Outcome = range []string{outcomeNothing, outcomeRecovered} {
+			if text := r.report.Words(); !strings.Contains(oneLine(text), want) {
+				t.Errorf("%s: no %q in:\n%s", situation, want, text)
+			}
+		}
+	}
+}
+
+// checkedFleet returns two nodes that pass all checks, unless change prevents that.
+func checkedFleet(r *recovering, change func(*proof.Facts)) *fleet.Fleet {
+	nodes := &fleet.Nodes{}
+	for name, id := range map[string]string{"cp1": "a1", "cp2": "a2"} {
+		nodes.All = append(nodes.All, &fleettest.Node{Host: name, Answer: func([]string) (any, error) {
+			facts := fleettest.Facts(name, id)
+			facts.Hashes = []proof.Hash{{Member: id, Revision: 100, Hash: 1}}
+			change(&facts)
+			return facts, nil
+		}})
+	}
+	return cli.Fleet(&r.ClusterOptions, nodes)
+}
+
+// If etcd needs no repair and a check does not pass, recover ends with the error of check, and does not report a healthy cluster.
+func TestOpenChecksAtTheEnd(t *testing.T) {
+	t.Parallel()
+	for state, tc := range map[string]struct {
+		change func(*proof.Facts)
+		want   error
+	}{
+		topology.StateDegraded: {func(f *proof.Facts) { f.API.Controllers[0].Renewed = f.Time.Add(-time.Hour) }, proof.ErrFailed},
+		topology.StateUnknown:  {func(f *proof.Facts) { f.Hashes[0].Error = "deadline exceeded" }, proof.ErrUnknown},
+	} {
+		r := newRecovering(t, "")
+		r.fleet = checkedFleet(r, tc.change)
+		err := r.end(t.Context(), remedy.Choose(planeIn(t, "all well"), false))
+		if !errors.Is(err, tc.want) || r.report.State != state || r.report.Outcome != outcomeManual {
+			t.Errorf("%s: %v, outcome %s\n%s", state, err, r.report.Outcome, r.report.Words())
+		}
+	}
+}
+
+func TestProblemsAfterRestore(t *testing.T) {
+	t.Parallel()
+	for situation, problem := range map[string]bool{"all well": false, "cp2 disk full": true} {
+		r := newRecovering(t, "")
+		r.fleet = fleetIn(t, r, situation)
+		r.latest = planeIn(t, "cp1 cp2 cp3 empty")
+		r.report = recoveryReport{Outcome: outcomeRecovered, Remedies: []*screen{{Does: "restore"}}, Check: &proof.Report{}}
+		r.reviewRestore(t.Context())
+
+		text := r.report.Words()
+		if strings.Contains(text, "cp2: ") != problem || strings.Contains(text, "etcd-restore recover") != problem {
+			t.Errorf("%s:\n%s", situation, text)
+		}
+	}
+}
+
+// After a fix, recover waits for a node that is starting, but not for a problem that only the user can fix.
+func TestWaitAfterFix(t *testing.T) {
+	t.Parallel()
+	for situation, want := range map[string]bool{"cp3 disk full": true, "cp3 unready": false} {
+		if got := endsWaiting(remedy.Choose(planeIn(t, situation), false), true, 1); got != want {
+			t.Errorf("%s: got %t, want %t", situation, got, want)
+		}
+	}
+}
+
+func TestAwaitLeases(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		age, passesAfter, want time.Duration
+		check                  string
+	}{
+		"controllers":   {10 * time.Second, 30 * time.Second, 30 * time.Second, "Controllers"},
+		"kubelets":      {10 * time.Second, 30 * time.Second, 30 * time.Second, "Nodes"},
+		"never renewed": {10 * time.Second, time.Hour, leaseTime - 10*time.Second, "Nodes"},
+		"old start":     {leaseTime, 30 * time.Second, 0, "Nodes"},
+		"other check":   {10 * time.Second, 30 * time.Second, 0, "Members"},
+	} {
+		r := newRecovering(t, "")
+		plane := planeIn(t, "all well")
+		plane.Nodes[1].Report.Manifests.Components[1].Container.Started = new(topologytest.Noon.Add(-tc.age))
+
+		synctest.Test(t, func(t *testing.T) {
+			begun := time.Now()
+			_, err := r.awaitLeases(t.Context(), plane, func(context.Context) (*proof.Report, error) {
+				result := proof.Result{Check: tc.check, State: proof.Failed}
+				if time.Since(begun) >= tc.passesAfter {
+					result.State = proof.OK
+				}
+				return &proof.Report{Results: []proof.Result{result}}, nil
+			})
+			kit.Must(t, err)
+
+			if got := time.Since(begun); got != tc.want {
+				t.Errorf("%s: it has waited for %s, want %s", name, got, tc.want)
+			}
+		})
+	}
+}
+
+func TestCompactionNamesOmittedMembers(t *testing.T) {
+	t.Parallel()
+	s := newRecovering(t, "").newScreen(remedy.Choose(planeIn(t, "cp1 cp2 cp3 full, cp3 off"), false))
+	if text := s.Words(); !strings.Contains(oneLine(text), "on cp3 is not defragmented, and may still be full") {
+		t.Error(text)
+	}
+}
+
+func TestRemovedMemberOnScreen(t *testing.T) {
+	t.Parallel()
+	text := newRecovering(t, "").newScreen(remedy.Choose(planeIn(t, "cp2 voted out"), false)).Words()
+	if !strings.Contains(text, "etcd on cp2 is not a member") || strings.Contains(text, "HISTORY") {
+		t.Error(text)
+	}
+}
+
+// The names of lost keys precede the revisions, because the screen cuts the end of a long text.
+func TestLossNamesKeysFirst(t *testing.T) {
+	t.Parallel()
+	loss := &schema.Loss{
+		Revisions: []schema.LostRevisions{{From: 207, To: 210}},
+		Missing:   schema.LostKeys{Count: 1, Names: []string{"/registry/secrets/default/db"}},
+	}
+	got := describeLoss(loss)
+	if len(got) != 2 || !strings.Contains(got[0], "secrets/default/db") || !strings.Contains(got[1], "207 to 210") {
+		t.Errorf("%q", got)
+	}
+}

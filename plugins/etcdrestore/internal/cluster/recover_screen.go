@@ -1,0 +1,423 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/rejoin"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/kube/contents"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// screen describes a remedy before the question.
+type screen struct {
+	Remedy  remedy.Kind   `json:"remedy"` // resume, rollback, fix-paths, rejoin, restore or compact
+	Broken  string        `json:"broken"`
+	Does    string        `json:"does"`
+	Loses   string        `json:"loses"`
+	Moves   string        `json:"moves,omitempty"` // where etcd's data moves; absent if its path stays
+	Takes   string        `json:"takes"`
+	WayBack string        `json:"wayBack"`
+	Back    string        `json:"wayBackCommand,omitempty"`
+	Risks   []remedy.Risk `json:"risks"` // that --accept has to name
+	Notes   []string      `json:"notes"`
+	Pause   string        `json:"pause,omitempty"` // why and how to pause Cluster API first
+
+	Members  []string       `json:"members,omitempty"`  // that rejoin, or are defragmented
+	Snapshot string         `json:"snapshot,omitempty"` // file that keeps the history before a compaction
+	Source   *remedy.Source `json:"source,omitempty"`   // of a restore; absent while a running member locks its data
+	Runs     []string       `json:"runs,omitempty"`     // that were started or continued
+
+	SetAside []remedy.SetAside `json:"setAside,omitempty"` // readable data that reaches further, or may have another history
+
+	state   string
+	cluster string              // see confirmation
+	kept    int64               // revision of the data that the cluster has afterwards
+	routine safety.RoutineNotes // notes that are not on the screen
+	shown   bool
+	before  string   // the steps before a restore
+	leftOut []string // nodes
+}
+
+func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
+	v := chosen.Plane.Verdict
+	members := notation.List(chosen.Members)
+	s := &screen{
+		Remedy:  chosen.Kind,
+		Broken:  v.Message,
+		Loses:   "none",
+		Members: chosen.Members,
+		Risks:   append([]remedy.Risk{}, chosen.Risks...),
+		Notes:   []string{},
+		Pause:   pauseWarning(chosen.Plane, nil),
+		state:   v.State,
+		cluster: cli.DescribeCluster(&r.ClusterOptions, chosen.Plane),
+		kept:    chosen.Served,
+		leftOut: r.ExcludeNode,
+	}
+
+	if len(chosen.Stop) > 0 {
+		s.before = "stop etcd on " + notation.List(chosen.Stop) + ", then "
+	}
+	if len(chosen.Start) > 0 {
+		s.before += "start the kubelet on " + notation.List(chosen.Start) + ", then "
+	}
+
+	switch chosen.Kind {
+	case remedy.Resume:
+		s.Does = "finish the restore or rejoin " + chosen.Run
+		s.Loses = "as shown in its original plan"
+		s.Takes = "until its remaining steps are done"
+		s.WayBack = "the old data is kept; to roll back, or to see how, run:"
+		s.Back = hint.Plugin("rollback", chosen.Run).For(r)
+	case remedy.Rollback:
+		s.Does = "roll back the restore or rejoin " + chosen.Run + ", then repeat the diagnosis"
+		s.Takes = "usually less than a minute"
+		s.WayBack = "start the restore or rejoin again"
+	case remedy.FixPaths:
+		s.Does = "point etcd at its current data, and block its earlier paths"
+		s.Takes = "up to three minutes, if a kubelet has to start etcd"
+		s.WayBack = "no data is removed; files at earlier paths are moved aside"
+	case remedy.Compact:
+		s.Broken = fullDatabase(chosen.Plane)
+		s.Pause = "" // all members keep running
+		s.Snapshot = snapshotName(chosen.Plane)
+		s.Does = "save " + s.Snapshot + ", compact, defragment " + members + ", and disarm the alarm"
+		s.Loses = "none of the current keys; older revisions remain only in that snapshot"
+		s.Takes = "each member pauses while it is defragmented, after the snapshot is downloaded"
+		s.WayBack = "none for the compaction; undo and restore can read the snapshot"
+		if warning := stillFull(chosen); warning != "" {
+			s.Notes = append(s.Notes, warning)
+		}
+	case remedy.Rejoin:
+		common := rejoinConfirmation(members, r.rejoinTime(chosen.Plane))
+		s.Does = s.before + common.action
+		s.Takes = common.downtime
+		s.WayBack = common.wayBack.text
+		s.SetAside = chosen.SetAside
+		if s.asideText(remedy.Divergent, remedy.Loss) != "" {
+			s.Loses = fmt.Sprintf("all writes that exist only on %s; the cluster stays at revision %d", members, chosen.Served)
+		} else {
+			s.Broken = brokenMembers(chosen.Plane)
+		}
+		if slices.ContainsFunc(chosen.Plane.Nodes, func(n topology.Node) bool { return n.Voter() && n.State == topology.Unreached }) {
+			s.Notes = append(s.Notes, "older etcd versions cannot add a member while another one is down")
+		}
+		if chosen.Newer != "" {
+			s.Notes = append(s.Notes, "status prints the command that saves the data of "+chosen.Newer+"; you can restore that snapshot afterwards")
+		}
+	default:
+		s.Broken = brokenMembers(chosen.Plane)
+		s.Does = s.restoreFrom("the newest data")
+		s.Loses = "unknown until etcd is stopped; possibly the last writes. If more would be lost, recover asks again"
+		s.Takes = "not known yet; usually a minute or two"
+		s.WayBack = "the old data is kept"
+	}
+
+	if command := r.advisor().restoreAll(chosen.Plane, r.Backup); command != "" {
+		s.Notes = append(s.Notes, "to restore a snapshot on all nodes instead, run: "+command)
+	}
+	if r.Backup != "" && chosen.Kind != remedy.Restore {
+		s.Notes = append(s.Notes, "this step does not use "+r.Backup)
+	}
+	return s
+}
+
+// fullDatabase describes the reason for a compaction.
+func fullDatabase(plane *topology.ControlPlane) string {
+	if plane.Decision().Has(decision.Disarm) {
+		return plane.Verdict.Message
+	}
+	return "The database is close to its quota. Once it is full, etcd refuses all writes."
+}
+
+// stillFull returns a warning about the members that a compaction leaves out, or "" if there are none.
+func stillFull(chosen *remedy.Remedy) string {
+	names := chosen.NotDefragmented()
+	if len(names) == 0 {
+		return ""
+	}
+
+	return "the database on " + notation.List(names) + " is not defragmented, and may still be full. " +
+		"If so, etcd refuses all writes again once it runs there: then run recover with all nodes"
+}
+
+// restoreFrom describes a restore from some data.
+func (s *screen) restoreFrom(data string) string {
+	return s.before + "restore all members" + output.Prefixed(" except ", notation.List(s.leftOut)) + " from " + data
+}
+
+// brokenMembers names the nodes that do not serve, by their state.
+func brokenMembers(plane *topology.ControlPlane) string {
+	v := plane.Verdict
+	names := map[topology.State][]string{}
+	for _, n := range plane.Nodes {
+		state := n.State
+		if state == topology.Stopped && n.Member == nil && v.Serving > 0 {
+			state = notMember
+		}
+		if state != topology.Serving && (n.Report == nil || n.Report.Role.HasEtcd()) {
+			names[state] = append(names[state], n.Name)
+		}
+	}
+
+	if len(names) == 0 {
+		return v.Message
+	}
+
+	sentences := []string{fmt.Sprintf("%d of %d members healthy.", v.Serving, v.Voters)}
+	for _, state := range slices.Sorted(maps.Keys(names)) {
+		condition := cmp.Or(stateTexts[state], "is "+string(state))
+		sentences = append(sentences, fmt.Sprintf("etcd on %s %s.", notation.List(names[state]), condition))
+	}
+	return strings.Join(sentences, " ")
+}
+
+// notMember replaces the state of a stopped etcd that the serving members do not list, because a start would not help it.
+const notMember topology.State = "not a member"
+
+// stateTexts continues "etcd on NODE" for the states whose names do not fit after "is".
+var stateTexts = map[topology.State]string{
+	topology.NoLeader:   "has no leader",
+	topology.Hanging:    "does not answer",
+	topology.NoAnswer:   "could not be queried",
+	topology.Emptied:    "is running, but has lost its data",
+	topology.Damaged:    "has damaged data",
+	topology.Foreign:    "has the data of another cluster or of a removed member",
+	topology.NoData:     "has no data",
+	topology.NoEtcd:     "has neither a manifest nor data",
+	topology.Unseen:     "cannot be inspected without root",
+	topology.NoReport:   "could not be inspected",
+	topology.Bare:       "is no longer installed",
+	topology.NotAsked:   "was not inspected",
+	topology.NotMounted: "may have its data on a disk that is not mounted",
+	topology.Unread:     "has an unreadable data directory",
+}
+
+// riskTexts describes each risk. With its flag, a text must fit one line of the screen.
+var riskTexts = map[remedy.Risk]string{
+	remedy.Unproven:    "the last writes may be missing",
+	remedy.Repair:      "the data is rebuilt from a damaged database",
+	remedy.Loss:        "some data is lost, or newer data is set aside",
+	remedy.Backup:      "changes since the backup are lost",
+	remedy.Divergent:   "the wrong history or cluster may be kept",
+	remedy.OtherRun:    "another user or command may have begun it",
+	remedy.OtherSource: "the source is not the backup you named",
+	remedy.Compaction:  "old revisions remain only in a snapshot",
+}
+
+// describeRisks returns a line for each risk, with the flag that accepts it.
+func describeRisks(risks []remedy.Risk) (lines []string) {
+	for _, risk := range risks {
+		lines = append(lines, fmt.Sprintf("%s (--accept %s)", riskTexts[risk], risk))
+	}
+	return lines
+}
+
+func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
+	s.Source = from
+	s.kept = from.Revision
+	s.Risks = append([]remedy.Risk{}, search.RisksOf(from)...)
+	s.SetAside = search.SetAsideBy(from)
+
+	what := "the data of " + from.Name
+	switch {
+	case from.Backup:
+		what = from.Name
+	case from.Base != "":
+		what = from.Base + " and the WAL of " + from.Name
+	case slices.Contains(s.Risks, remedy.Repair):
+		what = "the repaired data of " + from.Name
+	}
+	s.Does = s.restoreFrom(fmt.Sprintf("%s, at revision %d", what, from.Revision))
+
+	var lost []string
+	if from.Backup {
+		lost = append(lost, "all writes after "+dateOf(from.Time)+contents.TimeCaveat(from.Undated))
+	}
+	if s.asideText(remedy.Divergent, remedy.Loss) != "" {
+		lost = append(lost, "the writes that exist only in the data that is set aside")
+	}
+	if names := writtenSinceEmpty(search.Plane); len(names) > 0 {
+		lost = append(lost, "the writes since etcd on "+notation.List(names)+" has started empty")
+	}
+	if slices.Contains(s.Risks, remedy.Unproven) {
+		lost = append(lost, "possibly the last writes before the outage: no majority of the WALs confirms that "+from.Name+" has them")
+	}
+
+	if salvage := from.Salvage; from.Partial() {
+		lost = append(lost, "DATA that cannot be repaired", salvage.Lost)
+		if salvage.Loss != nil {
+			lost = append(lost, describeLoss(salvage.Loss)...)
+		}
+	}
+	if from.Salvage != nil && from.Salvage.V2Keys {
+		lost = append(lost, "the keys of etcd's v2 API")
+	}
+	if len(lost) == 0 && slices.Contains(s.Risks, remedy.Repair) {
+		lost = append(lost, "none found. Data older than the WAL is unverified, and the disk may have lost the last writes")
+	}
+
+	s.Loses = cmp.Or(output.Joined("; ", lost...), "none, as verified with the WALs of a majority of the members")
+	s.Notes = append(s.Notes, search.Passed...)
+	s.routine.Always = append(s.routine.Always, search.Older...)
+	if !from.Complete {
+		s.Notes = append(s.Notes, search.Ignored()...)
+	}
+}
+
+// describeLoss returns the details of a loss. Those that name keys precede the revisions, because the screen cuts a long text.
+func describeLoss(loss *schema.Loss) []string {
+	if loss.Exact {
+		return loss.Details()
+	}
+
+	named := schema.Loss{AuthLost: loss.AuthLost, Missing: loss.Missing, Stale: loss.Stale, Revived: loss.Revived}
+	first := named.Details()
+	rest := slices.DeleteFunc(loss.Details(), func(detail string) bool { return slices.Contains(first, detail) })
+
+	return append(first, rest...)
+}
+
+// writtenSinceEmpty returns the members without Kubernetes that have started empty, and to which clients have written since.
+func writtenSinceEmpty(plane *topology.ControlPlane) (names []string) {
+	for _, n := range plane.Nodes {
+		if n.State == topology.Emptied && n.Report.StartedEmpty() && n.Report.System == "" && n.Report.Revision() > 1 {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+func dateOf(t time.Time) string { return t.UTC().Format(time.DateTime) + "Z" }
+
+// asideText describes the data that is set aside with one of these risks, or returns "".
+func (s *screen) asideText(risks ...remedy.Risk) string {
+	labels := map[remedy.Risk]string{remedy.Loss: "NEWER data", remedy.Divergent: "data that may have ANOTHER HISTORY"}
+	var parts []string
+	for _, risk := range risks {
+		var texts []string
+		for _, a := range s.SetAside {
+			if a.Risk == risk {
+				texts = append(texts, describeAside(a))
+			}
+		}
+		parts = append(parts, output.Prefixed(labels[risk]+": ", strings.Join(texts, ", ")))
+	}
+	return output.Joined("; ", parts...)
+}
+
+// givenUp describes the data that the user has given up earlier, if it reaches further than the kept data. Otherwise it returns "".
+func (s *screen) givenUp() string {
+	var texts []string
+	for _, a := range s.SetAside {
+		isOlder := a.Revision > 0 && a.Revision <= s.kept
+		if a.Risk == "" && !isOlder {
+			texts = append(texts, describeAside(a))
+		}
+	}
+	return output.Prefixed("not used, because it was replaced or abandoned earlier: ", strings.Join(texts, ", "))
+}
+
+func describeAside(a remedy.SetAside) string {
+	switch {
+	case !a.Time.IsZero():
+		return fmt.Sprintf("%s (revision %d, %s%s)", a.Name, a.Revision, dateOf(a.Time), contents.TimeCaveat(a.Undated))
+	case a.Revision == 0:
+		return fmt.Sprintf("%s (WAL up to entry %d)", a.Name, a.Index)
+	case a.Index > 0:
+		return fmt.Sprintf("%s (revision %d, WAL up to entry %d)", a.Name, a.Revision, a.Index)
+	}
+	return fmt.Sprintf("%s (revision %d)", a.Name, a.Revision)
+}
+
+func (s *screen) setPlan(r clusterPlanReport, plane *topology.ControlPlane, hints hint.Target) {
+	plan := r.plan
+	s.Moves = r.moves()
+	s.Pause = r.pause
+	s.Takes = r.downtime()
+	if plan.Estimates.Transfer != nil && plan.Estimates.Transfer.Seconds > 1 {
+		s.Takes += "; transfers: " + plan.Estimates.Transfer.Words()
+	}
+
+	oneHistory := !slices.Contains(s.Risks, remedy.Divergent)
+	lost, known := plan.Decision.Lost()
+	losesRevisions := oneHistory && known && lost > 0
+	if s.Source.Backup && (losesRevisions || plan.Decision.Snapshot.Partial) {
+		s.Loses = r.lost()
+	}
+
+	back := wayBackFrom(plan.ID(), s.leftOut, plan.Decision.OldClusters, hasOldData(plane) || !s.Source.Backup, hints)
+	back = back.without(withoutOldData(plan))
+	s.WayBack = back.text
+	s.Back = back.command
+
+	notes := []string{output.Prefixed("Kubernetes ", r.version())}
+	if s.Source.Backup || s.Source.Partial() || len(plan.Decision.Old) == 0 {
+		notes = append(notes, plan.Notes...)
+	}
+	notes = append(notes, s.Notes...)
+	for _, w := range checkWarnings(plan) {
+		notes = append(notes, w.What)
+	}
+	notes = append(notes, oldDataNotes(plan)...)
+	s.routine.Always = slices.Concat(s.routine.Always, routineNotes(plan), oldDataNotes(plan))
+
+	s.Notes = []string{}
+	for _, note := range notes {
+		if !strings.Contains(s.Loses, note) && !slices.Contains(s.Notes, note) {
+			s.Notes = append(s.Notes, note)
+		}
+	}
+}
+
+// warning returns why the chosen data may be the wrong one, or "".
+func (s *screen) warning() string {
+	origin := ""
+	switch {
+	case s.Source == nil:
+	case s.Source.OtherCA:
+		origin = "this is the data of ANOTHER CLUSTER, unless you have replaced the CA since then"
+	case s.Source.Replaced():
+		origin = "an earlier restore or rejoin REPLACED this data. If that undid a mistake, the mistake comes back: " +
+			"use the restore command with a backup instead"
+	}
+	return output.Joined("; ", origin, output.Prefixed("recover sets aside ", s.asideText(remedy.Loss, remedy.Divergent)))
+}
+
+// Words returns one screen. It shortens long texts, because the errors of a damaged cluster have no limit.
+func (s *screen) Words() string {
+	c := confirmation{
+		headline: strings.ToUpper(s.state) + ": " + s.Broken,
+		cluster:  s.cluster,
+		action:   s.Does,
+		loss:     []string{s.Loses},
+		moves:    s.Moves,
+		downtime: s.Takes,
+		wayBack:  wayBack{s.WayBack, s.Back},
+		risks:    describeRisks(s.Risks),
+		notes:    append([]string{s.givenUp()}, s.routine.Warnings(s.Notes, false)...),
+	}
+	c.warn(s.warning(), s.Pause)
+	return c.shortened()
+}
+
+// rejoinTime returns the estimate for the rejoin of one host, or 0 in a StatefulSet.
+func (r *recovering) rejoinTime(plane *topology.ControlPlane) time.Duration {
+	if r.fleet != nil && r.fleet.Set != nil {
+		return 0
+	}
+	return rejoin.Estimate(plane)
+}

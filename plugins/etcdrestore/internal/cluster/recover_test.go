@@ -1,0 +1,195 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
+)
+
+// archived is an archive whose newest state is a snapshot file. Without a file, it cannot be read.
+type archived string
+
+func (a archived) File(context.Context, string) (string, error) { return string(a), nil }
+
+func (a archived) End(ctx context.Context, _ string) (int64, time.Time, error) {
+	s := fleet.ReadSnapshots(ctx, string(a))[0]
+	return s.Revision, s.Time, s.Err
+}
+
+// TestBestSource lets a real cluster decay, and offers each combination of an old and a new backup.
+func TestBestSource(t *testing.T) {
+	t.Parallel()
+	p := fleettest.NewPlane(t)
+	p.Put(t, 10)
+	old := backupOf(t, p)
+	p.Put(t, 10)
+	members := p.Cluster.Members
+	_, err := members[0].Client(t).Get(t.Context(), "any") // it has applied all writes
+	kit.Must(t, err)
+	members[0].Stop(t) // it lacks the next writes
+	_, err = members[1].Client(t).Put(t.Context(), "last", "value")
+	kit.Must(t, err)
+	recent := backupOf(t, p)
+	members[1].Kill(t)
+	members[2].Kill(t)
+	names := strings.NewReplacer(old, "old", recent, "recent")
+	best := func(argument, archive, want string) {
+		t.Helper()
+		o, _ := saver(t, "")
+		plane := p.Survey(t)
+		if archive != "" {
+			plane.Nodes[0].Report.Archive = "archive"
+		}
+		s := &remedy.Search{Remedy: &remedy.Remedy{Plane: plane}, Fleet: cli.Fleet(&o.ClusterOptions, p.All()), Archives: archived(archive), Argument: argument}
+		from, err := s.Best(t.Context())
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = names.Replace(fmt.Sprint(from.Name, "+", from.Base, s.RisksOf(from)))
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("argument %q, archive %q: got %s, want %s; %q", names.Replace(argument), names.Replace(archive), got, want, s.Passed)
+		}
+		if argument != "" && slices.ContainsFunc(s.Older, func(text string) bool { return strings.HasPrefix(text, argument) }) {
+			t.Errorf("it is only a detail that the argument is not used: %q", s.Older)
+		}
+		s.Close(t.Context())
+		p.CheckClean(t)
+	}
+	best("", "", "+[]")
+	best(recent, "", "+[other-source]")
+
+	p.Destroy(t, 1)
+	p.Destroy(t, 2)
+	best("", "unreadable", "m1+[unproven]")
+	best(old, old, "m1+[unproven other-source]")
+	best(recent, "", "recent+[backup]")
+	best(old, recent, "archive+[backup other-source]")
+
+	eraseDatabase(t, members[0])
+	best(old, "", "m1+old[repair unproven other-source]")
+	best("", recent, "archive+[backup]")
+
+	p.Destroy(t, 0)
+	best(recent, old, "recent+[backup]")
+	best(old, "unreadable", "old+[backup]")
+	best("", "unreadable", "no such file")
+	best("", "", "no backup is known")
+}
+
+// TestConsent checks that no node is changed without the consent for each risk, or after the facts have changed.
+func TestConsent(t *testing.T) {
+	t.Parallel()
+	errAsked := errors.New("the work has begun")
+	for _, c := range []struct {
+		first, then string
+		accept      []string
+		want        error
+	}{
+		{"all well", "", nil, proof.ErrUnknown}, // these nodes do not answer the checks
+		{"cp2 cp3 off, cp1 leaderless", "", riskNames(remedy.Risks()), remedy.ErrManual},
+		{"cp2 differs", "", []string{"backup"}, remedy.ErrNotAccepted},
+		{"cp1 hangs, cp2 cp3 damaged", "", nil, remedy.ErrNotAccepted},
+		{"cp1 hangs, cp2 cp3 damaged", "", []string{"unproven"}, errAsked},
+		{"cp1 hangs, cp2 cp3 damaged", "all well", []string{"unproven"}, remedy.ErrOutdated},
+		{"cp3 empty", "cp3 stopped", nil, remedy.ErrOutdated},
+	} {
+		t.Run(c.first+" "+c.then, func(t *testing.T) {
+			t.Parallel()
+			nodes := &fleet.Nodes{}
+			for i, answer := range topologytest.Situation(t, 3, c.first).Answers {
+				nodes.All = append(nodes.All, &fleettest.Node{Host: answer.Host, Answer: func(args []string) (any, error) {
+					now := answer
+					if c.then != "" {
+						answer = topologytest.Situation(t, 3, c.then).Answers[i]
+					}
+					if !slices.Contains(args, "status") || now.Err != nil {
+						return nil, errors.Join(now.Err, errAsked)
+					}
+					return nodeapi.Status{Report: *now.Report}, nil
+				}})
+			}
+			s, _ := saver(t, "")
+			o := &RecoverOptions{ClusterOptions: s.ClusterOptions, Yes: true, Accept: c.accept}
+			if err := o.recover(t.Context(), cli.Fleet(&o.ClusterOptions, nodes)); !errors.Is(err, c.want) {
+				t.Errorf("got %v, want %v", err, c.want)
+			}
+		})
+	}
+}
+
+// TestOneScreen gives the screen far more text than fits.
+func TestOneScreen(t *testing.T) {
+	t.Parallel()
+	long := strings.Repeat("a word\x1b[2J ", 200)
+	s := &screen{Broken: long, Takes: long, WayBack: long, state: topology.StateDown, Back: "kubectl etcd-restore rollback"}
+	loss := &schema.Loss{AuthLost: true, Doubts: []string{long}}
+	s.setSource(&remedy.Source{Name: long, Salvage: &nodeapi.Salvage{Loss: loss}}, &remedy.Search{Remedy: &remedy.Remedy{Plane: &topology.ControlPlane{}}, Passed: []string{long, long}})
+	var out bytes.Buffer
+	cli.Show(cli.Streams{ErrOut: &out}, s)
+	kit.Fits(t, out.String())
+	for _, want := range []string{"AUTHENTICATION IS OFF", "rollback", "loss", "shortened"} {
+		if text := out.String(); !strings.Contains(text, want) || strings.Count(text, "\n") > 23 {
+			t.Errorf("no %q within 23 lines:\n%s", want, text)
+		}
+	}
+}
+
+// TestNotesStayWhole checks that a note is either complete or counted as omitted, whatever room is left.
+func TestNotesStayWhole(t *testing.T) {
+	t.Parallel()
+	note := "BEGIN " + strings.Repeat("a word ", 30) + "END" // four lines
+	for count := 1; count <= 8; count++ {
+		s := &screen{Broken: "etcd is down.", Does: "restore", Loses: "none", Notes: slices.Repeat([]string{note}, count), state: topology.StateDown}
+		text := s.Words()
+		shown := min(count, 4)
+		if strings.Count(text, "BEGIN") != shown || strings.Count(text, "END") != shown {
+			t.Errorf("want %d complete notes:\n%s", shown, text)
+		}
+		if counted := strings.Contains(text, fmt.Sprintf("(%d note", count-shown)); counted != (shown < count) {
+			t.Errorf("want %d omitted notes:\n%s", count-shown, text)
+		}
+	}
+}
+
+// TestLongNoteIsCut checks that a short note does not displace an earlier one that exceeds the screen.
+func TestLongNoteIsCut(t *testing.T) {
+	t.Parallel()
+	c := confirmation{notes: []string{"deletes " + strings.Repeat("an object, ", 200), "a detail"}}
+	text := c.shortened()
+	if !strings.Contains(text, "deletes an object") || !strings.Contains(text, "…\nSummary shortened (1 note omitted)") {
+		t.Errorf("want the beginning of the first note:\n%s", text)
+	}
+}
+
+// TestRisksStayVisible checks that a full screen describes each risk on one line, and marks the texts that it cuts.
+func TestRisksStayVisible(t *testing.T) {
+	t.Parallel()
+	long := strings.Repeat("a word ", 200)
+	s := &screen{Broken: long, Does: long, Loses: long, Takes: long, WayBack: long, Risks: remedy.Risks(), state: topology.StateDown}
+	text := s.Words()
+	kit.Fits(t, text)
+	for _, risk := range remedy.Risks() {
+		if riskTexts[risk] == "" || !strings.Contains(text, riskTexts[risk]+" (--accept "+string(risk)+")") {
+			t.Errorf("no line for %s:\n%s", risk, text)
+		}
+	}
+	if strings.Count(text, "…\n") != 5 || strings.Count(text, "\n") > screenLines {
+		t.Errorf("want five marked cuts within %d lines:\n%s", screenLines, text)
+	}
+}

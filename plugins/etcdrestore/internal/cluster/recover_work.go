@@ -1,0 +1,310 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
+	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// apply shows a remedy, and carries it out.
+func (r *recovering) apply(ctx context.Context, chosen *remedy.Remedy) (err error) {
+	s := r.newScreen(chosen)
+	r.report.Remedies = append(r.report.Remedies, s)
+
+	switch chosen.Kind {
+	case remedy.FixPaths:
+		if err = r.confirm(ctx, s, chosen); err == nil {
+			defer r.Waiting("the kubelets to start etcd")()
+			_, err = clusterrestore.FixPaths(ctx, r.fleet, true)
+		}
+	case remedy.Rejoin:
+		err = r.rejoin(ctx, s, chosen)
+	case remedy.Compact:
+		err = r.compact(ctx, s, chosen)
+	case remedy.Restore:
+		err = r.restore(ctx, s, chosen)
+	default:
+		err = r.proceed(ctx, s, chosen)
+	}
+
+	if errors.Is(err, errDryRun) {
+		return nil
+	}
+	return err
+}
+
+// withDefaults returns the options of another command, as they are without flags.
+func withDefaults[Options interface{ AddFlags(*pflag.FlagSet) }](o Options) Options {
+	o.AddFlags(pflag.NewFlagSet("", pflag.ContinueOnError))
+	return o
+}
+
+// own carries out a run that the next recover may continue without a question.
+func (r *recovering) own(s *screen, run string, do func() (ending, error)) error {
+	s.Runs = append(s.Runs, run)
+	remedy.Remember(run)
+	end, err := do()
+	r.record(end)
+	if err == nil {
+		remedy.Forget(run)
+	}
+	return err
+}
+
+func (r *recovering) proceed(ctx context.Context, s *screen, chosen *remedy.Remedy) error {
+	if err := r.confirm(ctx, s, chosen); err != nil {
+		return err
+	}
+
+	o := &ResumeOptions{r.ClusterOptions, *withDefaults(&WorkOptions{})}
+	d := resuming()
+	if chosen.Kind == remedy.Rollback {
+		d = rollingBack()
+		chosen.Rest = true
+	}
+
+	err := r.own(s, chosen.Run, func() (ending, error) { return targetOf(&r.ClusterOptions).workOn(ctx, o, r.fleet, chosen.Run, d) })
+	if undone := errors.Is(err, clusterrestore.ErrNothingStopped) || errors.Is(err, workflow.ErrRolledBack); undone && ctx.Err() == nil {
+		r.Say("%v", err)
+		chosen.Rest = true // the first problem is back
+		return nil
+	}
+	return err
+}
+
+func (r *recovering) rejoin(ctx context.Context, s *screen, chosen *remedy.Remedy) error {
+	if err := r.confirm(ctx, s, chosen); err != nil {
+		return err
+	}
+	if err := chosen.StartKubelets(ctx, r.fleet); err != nil {
+		return err
+	}
+
+	o := withDefaults(&RejoinOptions{ClusterOptions: &cli.ClusterOptions{Options: r.Options}})
+	o.ClusterOptions = &r.ClusterOptions
+	o.IgnorePreflight = r.IgnorePreflight
+	o.Mode = r.Mode
+	o.plane = r.latest
+
+	var refusal error // the other nodes still rejoin, because their old data could form a quorum with the refused one
+	for _, name := range chosen.Members {
+		plan, err := targetOf(&r.ClusterOptions).planRejoin(ctx, o, r.fleet, name)
+		o.plane = nil
+		if err != nil {
+			if refusal == nil {
+				refusal = err
+			}
+			continue
+		}
+
+		r.fleet.Note("rejoin: " + name)
+		if err := r.own(s, plan.id, plan.run); err != nil {
+			return err
+		}
+	}
+
+	if refusal != nil && len(s.Runs) > 0 {
+		return fmt.Errorf("%w: %d of %d nodes have rejoined: %w", nodeapi.ErrPartlyDone, len(s.Runs), len(chosen.Members), refusal)
+	}
+	return refusal
+}
+
+func (r *recovering) compact(ctx context.Context, s *screen, chosen *remedy.Remedy) error {
+	if err := r.confirm(ctx, s, chosen); err != nil {
+		return err
+	}
+
+	err := chosen.FreeSpace(ctx, r.fleet, s.Snapshot)
+	r.report.Warning = stillFull(chosen)
+	if !errors.Is(err, remedy.ErrStillFull) {
+		return err
+	}
+
+	r.report.Message = "The history is compacted, but " + remedy.ErrStillFull.Error() + "."
+	r.report.Runbook = chosen.Plane.Runbook()
+	return r.handOver(
+		"# see which keys use the space:",
+		hint.Plugin("ls", s.Snapshot).For(r),
+		"# delete some with etcdctl, or raise --quota-backend-bytes on each member, then:",
+		r.again(nil, nil).For(r),
+	)
+}
+
+// restore does all that changes nothing before the question, so that the screen has the real loss.
+func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Remedy) (err error) {
+	ctx = task.UrgentIf(ctx, true) // members that still serve have lost their data
+	switched := len(chosen.Stop) > 0
+	if switched {
+		if chosen, err = r.unlock(ctx, s, chosen); err != nil {
+			return err
+		}
+	}
+
+	defer func() {
+		if len(s.Runs) == 0 {
+			err = r.notBegun(chosen, switched, err)
+		}
+	}()
+
+	archives := &cli.NodeArchives{Access: &r.Archives, Fleet: r.fleet, Plane: chosen.Plane}
+	defer archives.Close()
+	argument, err := archives.Resolve(ctx, r.Backup)
+	if err != nil {
+		return err
+	}
+
+	search := &remedy.Search{Remedy: chosen, Fleet: r.fleet, Archives: archives, Argument: argument}
+	defer search.Close(ctx)
+	source, err := search.Best(ctx)
+	if err != nil {
+		return err
+	}
+
+	accepted := s.Risks
+	s.setSource(source, search)
+
+	request := source.Request()
+	request.Plane = chosen.Plane
+	request.Destroyed = r.Destroyed
+	request.Ignore = r.IgnorePreflight
+	request.Mode = r.Mode
+
+	worse := slices.ContainsFunc(s.Risks, func(risk remedy.Risk) bool { return !slices.Contains(accepted, risk) })
+	return r.withPlan(ctx, request, func(plan restoration) error {
+		if len(chosen.Start) == 0 { // the checks need the kubelets
+			if err := plan.check(ctx, false); err != nil {
+				return err
+			}
+		}
+
+		s.setPlan(plan.report(), chosen.Plane, r.Hints())
+		if !switched || worse {
+			if err := r.confirm(ctx, s, chosen); err != nil {
+				return err
+			}
+		} else if !s.shown {
+			cli.Show(r.Streams, s)
+		}
+
+		if len(chosen.Start) > 0 {
+			switched = true
+			if err := chosen.StartKubelets(ctx, r.fleet); err != nil {
+				return err
+			}
+			if err := plan.check(ctx, false); err != nil {
+				return err
+			}
+		}
+
+		search.Uploaded = false
+		return r.own(s, plan.report().plan.ID(), func() (ending, error) { return plan.run(ctx, withDefaults(newRunOptions(r.Streams, r.Options)), nil) })
+	})
+}
+
+// unlock asks the user, and stops the members that lock their data. It returns the remedy for the stopped members.
+func (r *recovering) unlock(ctx context.Context, s *screen, chosen *remedy.Remedy) (*remedy.Remedy, error) {
+	if err := r.confirm(ctx, s, chosen); err != nil {
+		return nil, err
+	}
+
+	if err := chosen.StopMembers(ctx, r.fleet); err != nil {
+		return nil, r.notBegun(chosen, true, err)
+	}
+
+	unlocked := func(next *remedy.Remedy) bool { return next.Kind == remedy.Restore && len(next.Stop) == 0 }
+	next, err := r.await(ctx, fleet.SurveyRequest{Compare: true}, 15*time.Second, unlocked)
+	if err == nil && !unlocked(next) {
+		err = fmt.Errorf("%w: %s", remedy.ErrOutdated, next.Plane.Verdict.Message)
+	}
+	if err != nil {
+		return nil, r.notBegun(chosen, true, err)
+	}
+	return next, nil
+}
+
+// notBegun returns the error for a restore that has not begun, and tells the user how to protect a damaged database until it
+// does. switched is true if an etcd or a kubelet may have been stopped or started.
+func (r *recovering) notBegun(chosen *remedy.Remedy, switched bool, err error) error {
+	if len(chosen.Protect) > 0 {
+		r.Say("Each start of etcd can overwrite data that a repair needs. If you stop here, run:")
+		for _, command := range (advice{ClusterOptions: &r.ClusterOptions}).CommandsFor(chosen.Plane, chosen.Protect) {
+			fmt.Fprintln(r.Streams.ErrOut, "  "+output.Clean(command))
+		}
+	}
+	if !switched {
+		return err
+	}
+	return hint.Default(fmt.Errorf("%w: no data was changed, but etcd or a kubelet was stopped or started: %w", nodeapi.ErrPartlyDone, err), "%s", hint.Again())
+}
+
+// withPlan plans a restore, and calls use.
+func (r *recovering) withPlan(ctx context.Context, request clusterrestore.Choices, use func(restoration) error) (err error) {
+	if loan := request.Loan; loan != nil && r.fleet.Set != nil { // a work pod that is replaced needs the snapshot again
+		dir, err := scratch.New("")
+		if err != nil {
+			return err
+		}
+		defer dir.Discard()
+
+		request.Snapshot = filepath.Join(dir.Path, "salvaged.db")
+		request.Loan = nil
+		if err := loan.Fetch(ctx, loan.Node.Name(), request.Snapshot, func(string) error { return nil }); err != nil {
+			return err
+		}
+
+		loan.Drop(ctx)
+		ctx = wrapping.AssumeSums(ctx, request.Snapshot, loan.Sums()) // Fetch has compared them
+	}
+
+	var file *snapshot.File
+	if !request.OnNode() {
+		if file, err = openSnapshot(ctx, &r.ClusterOptions, request); err != nil {
+			return err
+		}
+		defer file.Close()
+	}
+
+	request.Estimate = !r.Yes
+	return withPlan(ctx, &r.ClusterOptions, r.fleet, file, request, use)
+}
+
+// record adds the result of a run to the report. A restore has checked the control plane, so nothing follows it.
+func (r *recovering) record(end ending) {
+	restored, is := end.report.(clusterResult)
+	if !is || restored.Outcome != string(journal.Complete) {
+		return
+	}
+
+	r.report.Restore = &restored
+	if r.latest.CheckNotForced() != nil { // the next survey advises to remove the flag
+		return
+	}
+
+	r.report.Check = restored.Check
+	r.report.Outcome = outcomeUnverified
+	if restored.Check != nil && restored.Check.Err() == nil {
+		r.report.Outcome = outcomeRecovered
+		r.report.State = ""
+		r.report.Message = ""
+	}
+	r.report.Next = restored.afterwards()
+}

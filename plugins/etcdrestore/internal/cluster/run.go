@@ -1,0 +1,191 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+)
+
+// NewCmdRun returns the command "restore".
+func NewCmdRun(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	o := newRunOptions(streams, opts)
+	cmd := &cobra.Command{
+		Use:         "restore SNAPSHOT|PLAN",
+		Annotations: map[string]string{cli.AnnotationCluster: "", archivecmd.OnNodes: "", archivecmd.Cached: ""},
+		Short:       "Restore the whole control plane from a backup",
+		Long: `First, the snapshot is copied to all nodes, and each node prepares a new data
+directory while the old cluster keeps running. A failure or Ctrl-C at this stage
+rolls back all changes.
+
+Then the nodes continue on their own. They stop the control plane, verify that
+the old etcd is down on every node, start the new etcd, commit, start the API
+servers, and check the result. If a step before the commit fails, all nodes roll
+back. If this machine disconnects, use "resume" or "status" from any machine.
+
+With --statefulset, the command scales the StatefulSet to zero, replaces the
+data on the PVCs, and scales it up. If this machine disconnects, etcd may stay
+down until you run "resume" or "rollback".
+
+A --hook is a shell command that runs before or after a phase: stage, stop,
+cutover, start, verify, post-restore. It gets the variables ETCD_RESTORE_RUN,
+ETCD_RESTORE_PHASE and ETCD_RESTORE_NODES. If a hook up to before-stop fails,
+the restore is canceled. The nodes do not wait for later hooks, whose errors are
+only warnings.`,
+		Example: `  # With the API server up
+  kubectl etcd-restore restore snapshot.db
+
+  # With the API server down: over ssh
+  kubectl etcd-restore restore snapshot.db \
+    --ssh root@cp1,root@cp2,root@cp3
+
+  # A snapshot on a node, which is not downloaded
+  kubectl etcd-restore restore cp1:/var/backups/etcd.db
+
+  # An upgrade went wrong: restore the old manifests with the data
+  kubectl etcd-restore restore before-upgrade.db --downgrade
+
+  # A plan that was reviewed before
+  kubectl etcd-restore restore plan.json --yes
+
+  # One node is down: bring it back later with rejoin
+  kubectl etcd-restore restore snapshot.db \
+    --ssh root@cp1,root@cp2 --exclude-node cp3`,
+		Args: command.OneFile,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o.Source = args[0]
+			return command.Run(cmd, o)
+		},
+	}
+
+	command.FormerName(cmd, "run")
+	o.AddFlags(cmd.Flags())
+	command.Section(cmd, "Connection to the nodes", "ssh", "ssh-config", "ssh-sudo", "local", "helper-image", "node-program")
+	command.Section(cmd, "etcd in a StatefulSet", "statefulset", "image", "client-secret")
+	command.Section(cmd, "Lost nodes and members", "exclude-node", "assert-destroyed", "members")
+	command.Section(cmd, "Overriding safety", "ignore-preflight-errors", "skip-hash-check", "no-rollback")
+	command.Section(cmd, "Time limits", "watch-timeout", "serve-timeout", "meet-timeout", "straggler-timeout", "hold", "grace-period")
+
+	command.Must(errors.Join(
+		o.registerCompletion(cmd),
+		cmd.RegisterFlagCompletionFunc("dry-run", cobra.FixedCompletions(dryRuns(), cobra.ShellCompDirectiveNoFileComp)),
+	))
+	return cmd
+}
+
+// Values of --dry-run, as in kubectl.
+const (
+	dryRunNone   = "none"
+	dryRunClient = "client"
+	dryRunServer = "server"
+)
+
+func dryRuns() []string { return []string{dryRunNone, dryRunClient, dryRunServer} }
+
+// WorkOptions contains the flags of all commands that start or continue a run.
+type WorkOptions struct {
+	Timeout  time.Duration     `setting:"watch"`
+	Serve    time.Duration     `setting:"timeout"`
+	Grace    time.Duration     `setting:"grace-period"`
+	Meet     time.Duration     `setting:"meet-timeout"`
+	Straggle time.Duration     `setting:"straggler-timeout"`
+	More     settings.Settings // without a field of their own here
+}
+
+// AddFlags adds the flags to fs.
+func (o *WorkOptions) AddFlags(fs *pflag.FlagSet) {
+	cli.AddSettings(fs, settings.Resume, o)
+	passZero(fs, "grace-period")
+}
+
+// passZero lets a flag store the shortest duration instead of 0, which means the default on the way to the nodes.
+func passZero(fs *pflag.FlagSet, name string) {
+	flag := fs.Lookup(name)
+	flag.Value = notZero{flag.Value}
+}
+
+type notZero struct{ pflag.Value }
+
+func (v notZero) Set(text string) error {
+	if err := v.Value.Set(text); err != nil {
+		return err
+	}
+	if v.String() != "0s" {
+		return nil
+	}
+	return v.Value.Set("1ns")
+}
+
+// Validate reports invalid and conflicting flags.
+func (o *WorkOptions) Validate() error { return settings.Validate(settings.Resume, o) }
+
+// RunOptions contains the flags of restore.
+type RunOptions struct {
+	*PlanOptions
+	WorkOptions
+	Yes        bool
+	DryRun     string
+	NoRollback bool          `setting:"no-rollback"`
+	Hold       time.Duration `setting:"hold"`
+	Hooks      []string
+
+	hooks []hook
+}
+
+func newRunOptions(streams cli.Streams, opts *cli.Options) *RunOptions {
+	return &RunOptions{PlanOptions: newPlanOptions(streams, opts)}
+}
+
+// AddFlags adds the flags to fs.
+func (o *RunOptions) AddFlags(fs *pflag.FlagSet) {
+	o.PlanOptions.AddFlags(fs)
+	cli.AddSettings(fs, settings.Run, o)
+	passZero(fs, "grace-period")
+	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
+	fs.StringVar(&o.DryRun, "dry-run", dryRunNone, "`MODE`: client (make the plan on this machine) or server (run all checks on all nodes); nothing is changed")
+	fs.Lookup("dry-run").NoOptDefVal = dryRunClient
+	fs.StringArrayVar(&o.Hooks, "hook", nil, "run a command here before or after a phase, as `PHASE=CMD` (repeatable)")
+}
+
+// Validate reports invalid and conflicting flags.
+func (o *RunOptions) Validate() (err error) {
+	if !slices.Contains(dryRuns(), o.DryRun) {
+		return fmt.Errorf("--dry-run must be none, client or server, not %q", o.DryRun)
+	}
+	if o.hooks, err = parseHooks(o.Hooks); err != nil {
+		return err
+	}
+	return errors.Join(o.PlanOptions.Validate(), settings.Validate(settings.Run, o))
+}
+
+// Run restores the control plane.
+func (o *RunOptions) Run(ctx context.Context) error {
+	cli.BeBrief(o.Options)
+	return o.prepare(ctx, func(r restoration) error {
+		switch o.DryRun {
+		case dryRunClient:
+			return o.Print(o.Streams.Out, r.report())
+		case dryRunServer:
+			err := r.check(ctx, true)
+			if nothingPlanned(ctx, r, err) {
+				return err
+			}
+			return errors.Join(o.Print(o.Streams.Out, r.report()), err)
+		}
+
+		if err := confirmRestore(ctx, &o.ClusterOptions, r, o.Yes, ""); err != nil {
+			return err
+		}
+		end, err := r.run(ctx, o, o.hooks)
+		return end.print(&o.ClusterOptions, err)
+	})
+}

@@ -1,0 +1,131 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+)
+
+// NewCmdNodeCheck returns the command "node check".
+func NewCmdNodeCheck(n *NodeOptions) *cobra.Command {
+	o := &NodeCheckOptions{NodeOptions: n}
+	cmd := &cobra.Command{
+		Use:   "check [RUN]",
+		Short: "Check the control plane from this node",
+		Long: `Checks all etcd members, this node's API server, the controllers and the nodes,
+as far as this node can see them. After a restore, it also compares the result
+with the plan. RUN is a run ID, by default that of this node's last restore.
+Nothing is changed.
+
+` + cli.CheckCodes,
+		Example: `  sudo kubectl etcd-restore node check
+
+  # After a restore the controllers need a few seconds to take over
+  sudo kubectl etcd-restore node check --wait 1m`,
+		Args:              command.Between(0, 1, "one RUN"),
+		ValidArgsFunction: n.completeRuns,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := o.Validate(); err != nil {
+				return command.UsageError(cmd, err)
+			}
+			return o.Run(cmd.Context(), cli.RunArgument(args))
+		},
+	}
+
+	o.AddFlags(cmd.Flags())
+	return cmd
+}
+
+// NodeCheckOptions contains the flags of node check.
+type NodeCheckOptions struct {
+	*NodeOptions
+	cli.WaitOptions
+	Facts        bool
+	HashRevision int64
+
+	skipNodes bool
+	memory    *proof.HashMemory
+}
+
+// AddFlags adds the flags to fs.
+func (o *NodeCheckOptions) AddFlags(fs *pflag.FlagSet) {
+	o.WaitOptions.AddFlags(fs)
+	fs.BoolVar(&o.Facts, "facts", false, "print the facts about this node, for checks of all nodes")
+	fs.Int64Var(&o.HashRevision, "hash-revision", 0, "with --facts: hash this member at a `REVISION`")
+	fs.BoolVar(&o.skipNodes, "skip-nodes", false, "with --facts: do not list the Nodes")
+	for _, name := range []string{"facts", "hash-revision", "skip-nodes"} {
+		fs.Lookup(name).Hidden = true
+	}
+}
+
+// Validate reports invalid and conflicting flags.
+func (o *NodeCheckOptions) Validate() error {
+	switch {
+	case o.HashRevision != 0 && !o.Facts:
+		return errors.New("--hash-revision needs --facts")
+	case o.HashRevision < 0 || o.Wait < 0:
+		return errors.New("--hash-revision and --wait must not be negative")
+	case o.RootFS != "":
+		return errors.New("--rootfs is only for inspecting a node: check must run on the node itself")
+	}
+	return nil
+}
+
+// Run runs the checks that are possible on this node.
+func (o *NodeCheckOptions) Run(ctx context.Context, run string) error {
+	if o.Facts {
+		facts, _, err := o.gather(ctx, run)
+		if err != nil {
+			return err
+		}
+		return o.Print(o.Streams.Out, results.NodeFacts{TypeMeta: cli.Kind("NodeFacts"), Facts: facts})
+	}
+
+	o.memory = &proof.HashMemory{}
+	report, err := o.Until(ctx, func(ctx context.Context) (*proof.Report, error) {
+		facts, status, err := o.gather(ctx, run)
+		if err != nil {
+			return nil, err
+		}
+		report := proof.Evaluate([]proof.Facts{facts}, proof.Scope{})
+		report.Results = slices.Insert(report.Results, 0, status)
+		return report, nil
+	})
+	if err != nil {
+		return err
+	}
+
+	if err := o.Print(o.Streams.Out, results.CheckReport{TypeMeta: cli.Kind("NodeCheck"), Report: report}); err != nil {
+		return err
+	}
+	return report.Err()
+}
+
+// gather returns the facts for the checks, and the verdict of node status.
+func (o *NodeCheckOptions) gather(ctx context.Context, run string) (proof.Facts, proof.Result, error) {
+	seen, err := o.look(ctx)
+	if err != nil {
+		return proof.Facts{}, proof.Result{}, err
+	}
+
+	v := newNodeStatus(seen, o.Program).Verdict
+	next := hint.Plugin("node status").For(o)
+	if len(v.Next) == 1 {
+		next = v.Next[0]
+	}
+
+	facts, err := proof.Gather(ctx, proof.Request{
+		Facts: seen, Node: o.Node(), Run: run, Kubeconfigs: o.kubeconfigs(),
+		HashRevision: o.HashRevision, Alone: !o.Facts, Memory: o.memory, SkipNodes: o.skipNodes,
+	})
+	return facts, proof.StatusResult(v.State, v.Message, next), err
+}

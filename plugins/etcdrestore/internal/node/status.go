@@ -1,0 +1,251 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/host/node"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+)
+
+// NewCmdNodeStatus returns the command "node status".
+func NewCmdNodeStatus(o *NodeOptions) *cobra.Command {
+	return &cobra.Command{
+		Use:   "status",
+		Short: "Show the state of this node and the next steps",
+		Long: `Shows the manifests and containers, etcd's data and health, the kubelet,
+certificates, and unfinished restores. On a node without etcd, it shows the
+external etcd that the API server uses. No API server is needed.
+
+Nothing is changed, and a running etcd is not disturbed. Facts that cannot be
+determined, for example without root, are listed with the reason. The exit code
+is 0 in all states. In JSON, verdict.state is healthy, degraded, down,
+unfinished or unknown.`,
+		Example: `  sudo kubectl etcd-restore node status
+
+  # In a script
+  sudo kubectl etcd-restore node status -o json | jq -r .verdict.state`,
+		Args: command.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return o.status(cmd.Context())
+		},
+	}
+}
+
+func (o *NodeOptions) status(ctx context.Context) error {
+	facts, err := o.diagnose(ctx)
+	if err != nil {
+		return err
+	}
+	return o.Print(o.Streams.Out, newNodeStatus(facts, o.Program))
+}
+
+// look returns the facts about the node. It returns an error if there is neither Kubernetes nor etcd.
+func (o *NodeOptions) look(ctx context.Context) (*node.Facts, error) {
+	return o.lookAt(ctx, o.Config())
+}
+
+// diagnose is like look, but also checks the complete database of a stopped member.
+func (o *NodeOptions) diagnose(ctx context.Context) (*node.Facts, error) {
+	cfg := o.Config()
+	cfg.CheckData = true
+	return o.lookAt(ctx, cfg)
+}
+
+func (o *NodeOptions) lookAt(ctx context.Context, cfg node.Config) (*node.Facts, error) {
+	facts := node.Look(ctx, cfg)
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	if err := tooConfined(facts); err != nil {
+		return nil, err
+	}
+	if none(facts) {
+		return nil, output.WithHint(fmt.Errorf("%w: there is no %s, and no kubelet is configured", nodeapi.ErrNoNode, facts.Manifests.Path),
+			"run it on a control-plane node, or give --rootfs for the files of another one")
+	}
+	output.Publish(o.Streams.ErrOut, topology.NewReport(facts, nil))
+	return facts, nil
+}
+
+// none reports whether there are no traces of a control plane or of etcd: no manifests, no kubelet
+// configuration and no runs. All of them may be on a disk that is not mounted.
+func none(f *node.Facts) bool {
+	unconfigured := errors.Is(f.Manifests.Err, fs.ErrNotExist) && errors.Is(f.Kubelet.ConfigErr, fs.ErrNotExist)
+	hasTraces := len(f.Runs.Runs) > 0 || len(f.Unmounted) > 0
+	return f.Nothing() && unconfigured && !hasTraces
+}
+
+// Here describes the role of this machine in a cluster.
+type Here struct {
+	Name      string
+	Planeless bool // it has etcd, but no control plane
+	Verdict   results.Verdict
+}
+
+// Locate returns [nodeapi.ErrNoNode] on a machine without a control plane and without etcd.
+func Locate(ctx context.Context, o *NodeOptions) (Here, error) {
+	facts, err := o.diagnose(ctx)
+	if err != nil {
+		return Here{}, err
+	}
+	return Here{Name: facts.Hostname, Planeless: facts.Planeless(), Verdict: newNodeStatus(facts, o.Program).Verdict}, nil
+}
+
+// Verdict returns the verdict on this node, and its name.
+func (o *NodeOptions) Verdict(ctx context.Context) (name string, v results.Verdict, err error) {
+	here, err := Locate(ctx, o)
+	return here.Name, here.Verdict, err
+}
+
+// nodeStatus is the output of node status -o json.
+type nodeStatus struct {
+	cli.TypeMeta
+	topology.Report
+	Verdict results.Verdict `json:"verdict"`
+	Runs    runsStatus      `json:"runs"`
+}
+
+type runsStatus struct {
+	Path       string        `json:"path"`
+	Error      string        `json:"error,omitempty"`
+	Total      int           `json:"total"`
+	Unfinished []nodeapi.Run `json:"unfinished"`
+}
+
+// newNodeStatus returns the result for these facts. program is the name of this program for the user.
+func newNodeStatus(f *node.Facts, program string) nodeStatus {
+	s := nodeStatus{
+		TypeMeta: cli.Kind("NodeStatus"),
+		Report:   topology.NewReport(f, noderestore.Seen(f)),
+		Runs:     runsStatus{Path: f.Runs.Path, Error: notation.ErrorField(f.Runs.Err), Total: len(f.Runs.Runs), Unfinished: []nodeapi.Run{}},
+	}
+	for _, r := range f.Runs.Runs {
+		if r.Unfinished() != nil {
+			s.Runs.Unfinished = append(s.Runs.Unfinished, nodeapi.NewRun(r, f.Runs.Busy))
+		}
+	}
+	s.Restored = restoredOf(f)
+	s.Verdict = s.judge(program)
+	return s
+}
+
+// restoredOf returns the last completed restore, or nil.
+func restoredOf(f *node.Facts) *topology.Restored {
+	for _, r := range slices.Backward(f.Runs.Runs) {
+		if r.State.Outcome != journal.Complete {
+			continue
+		}
+		if plan, err := noderestore.Decode(r.Plan); err == nil {
+			d := &plan.Decision
+			restored := &topology.Restored{Run: r.Name, Decision: d.ID, ClusterID: d.ClusterID, Time: r.State.Changed, LeftOut: d.LeftOut()}
+			restored.Earlier = earlierMembers(f)
+			root := strings.TrimSuffix(f.Data.Dir.Local, f.Data.Dir.Path)
+			if info, err := os.Stat(filepath.Join(root, plan.Node.NewData, "member")); err == nil && info.IsDir() && plan.Node.Mode != noderestore.ModeSwap { // with mode swap, the new data has the old path
+				restored.DataDir = plan.Node.NewData
+			}
+			return restored
+		}
+	}
+	return nil
+}
+
+// earlierMembers returns the IDs of the members in the snapshots and in the old data of all completed restores.
+func earlierMembers(f *node.Facts) (ids []string) {
+	for _, r := range f.Runs.Runs {
+		plan, err := noderestore.Decode(r.Plan)
+		if err != nil { // a rejoin
+			continue
+		}
+		if r.State.Outcome == journal.Complete {
+			ids = append(ids, plan.Decision.EarlierMembers()...)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// judge returns the verdict on a node, with commands for this node.
+func (s *nodeStatus) judge(program string) results.Verdict {
+	advice := s.Judge(nodeapi.UnfinishedRuns(s.Runs.Unfinished))
+	v := results.Verdict{State: advice.State, Message: advice.Message, Next: []string{}}
+	for _, step := range advice.Steps {
+		v.Next = append(v.Next, s.command(hint.Target{Program: program}, step))
+	}
+	return v
+}
+
+// command converts a step to a command on the node.
+func (s *nodeStatus) command(t hint.Target, step topology.Step) string {
+	switch step.Do {
+	case topology.DoStatus:
+		return strings.TrimSpace(step.Arg + " " + hint.OnNode("status").For(t))
+	case topology.DoNote:
+		return "# " + step.Arg + ":"
+	case topology.DoSave:
+		return hint.OnNode("save", freeName()).Shell(step.Arg).For(t)
+	case topology.DoPlan:
+		return hint.OnNode("plan", "SNAPSHOT").For(t)
+	case topology.DoRun:
+		return hint.OnNode("restore", "SNAPSHOT").For(t)
+	case topology.DoResume, topology.DoRollback, topology.DoRuns:
+		return hint.OnNode(string(step.Do), step.Arg).For(t)
+	case topology.DoFixPaths:
+		return hint.OnNode("fix-paths").Switch("yes").For(t)
+	case topology.DoEtcdctl:
+		return results.InEtcd(&s.Report, step.Arg)
+	}
+	return step.Arg
+}
+
+// freeName returns a name for a snapshot that no file in the current directory has, because save does not replace files.
+func freeName() string {
+	name := "snapshot.db"
+	for n := 2; ; n++ {
+		if _, err := os.Lstat(name); err != nil {
+			return name
+		}
+		name = fmt.Sprintf("snapshot-%d.db", n)
+	}
+}
+
+// Words returns the result as text that fits one screen. The verdict comes last, because the end of the
+// output is always visible.
+func (s nodeStatus) Words() string {
+	var p output.Page
+	results.NodeWords(&p, &s.Report)
+	s.runWords(&p)
+	results.FailureWords(&p, results.OwnFailure(&s.Report), s.Verdict.Message)
+	s.Verdict.Words(&p)
+	return p.String()
+}
+
+func (s nodeStatus) runWords(p *output.Page) {
+	if s.Runs.Error == "" && len(s.Runs.Unfinished) == 0 {
+		return
+	}
+	p.Section("UNFINISHED OPERATIONS in %s", s.Runs.Path)
+	if s.Runs.Error != "" {
+		p.Fold("  ", "  ", s.Runs.Error)
+	}
+	for _, r := range slices.Backward(s.Runs.Unfinished) {
+		p.Fold("  ", "      ", r.Line())
+	}
+}

@@ -1,5 +1,0 @@
-package archivejobs
-
-import "github.com/etcd-restore/etcd-restore/test/support/hermetic"
-
-func init() { hermetic.Enter() }

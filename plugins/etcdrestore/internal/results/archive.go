@@ -1,0 +1,50 @@
+package results
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/bucket"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/archivers"
+)
+
+// ArchiveSummary returns one line for the output of status.
+func ArchiveSummary(a *archivers.Status) string {
+	text := cmp.Or(a.URL, "installed") + ", " + ArchiveLag(a)
+	if a.Late {
+		text += ": NOT ARCHIVING"
+		for _, n := range a.Nodes {
+			if n.Trouble != "" {
+				return text + ", " + n.Node + ": " + n.Trouble
+			}
+		}
+	}
+
+	if slices.ContainsFunc(a.Risks, func(r bucket.Risk) bool { return r.Kind == bucket.RiskExpiry && r.Text != "" }) {
+		text += "; a lifecycle rule deletes its objects: see archive status"
+	}
+	if todo := PKIProblem(a.PKI); todo != "" {
+		text += "; " + todo + ": see archive status"
+	}
+	return text
+}
+
+// ArchiveLag returns how far the archive is behind the cluster.
+func ArchiveLag(a *archivers.Status) string {
+	if a.Until == nil {
+		return "nothing yet"
+	}
+	return notation.Period(max(0, a.Time.Sub(*a.Until))) + " behind"
+}
+
+// PKIProblem returns why new machines would not get the current certificates and keys, or "". s may be nil.
+func PKIProblem(s *archivers.PKIStatus) string {
+	switch {
+	case s == nil || s.State == archivers.PKIKept:
+		return ""
+	case s.State == archivers.PKIMissing:
+		return "the certificates and keys for new machines are not in the archive"
+	}
+	return "the certificates and keys for new machines have changed since they were stored"
+}

@@ -1,7 +1,0 @@
-package iostreams
-
-import "golang.org/x/sys/unix"
-
-const read = 1 // FREAD of sys/fcntl.h
-
-func dropTyped(fd int) { _ = unix.IoctlSetPointerInt(fd, unix.TIOCFLUSH, read) }

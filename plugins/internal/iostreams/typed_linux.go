@@ -1,5 +1,0 @@
-package iostreams
-
-import "golang.org/x/sys/unix"
-
-func dropTyped(fd int) { _ = unix.IoctlSetInt(fd, unix.TCFLSH, unix.TCIFLUSH) }

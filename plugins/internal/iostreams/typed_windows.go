@@ -1,5 +1,0 @@
-package iostreams
-
-import "golang.org/x/sys/windows"
-
-func dropTyped(fd int) { _ = windows.FlushConsoleInputBuffer(windows.Handle(fd)) }

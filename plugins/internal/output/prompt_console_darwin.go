@@ -1,0 +1,8 @@
+package output
+
+import "golang.org/x/sys/unix"
+
+const (
+	getTermios         = unix.TIOCGETA
+	flushAndSetTermios = unix.TIOCSETAF
+)

@@ -1,8 +1,0 @@
-package prompt
-
-import "golang.org/x/sys/unix"
-
-const (
-	getTermios         = unix.TIOCGETA
-	flushAndSetTermios = unix.TIOCSETAF
-)

@@ -1,8 +1,0 @@
-package prompt
-
-import "golang.org/x/sys/unix"
-
-const (
-	getTermios         = unix.TCGETS
-	flushAndSetTermios = unix.TCSETSF
-)
