@@ -275,7 +275,7 @@ func TestInstallFails(t *testing.T) {
 	}
 	before := p.spec()
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "another")
-	for _, flags := range [][]string{{"--interval", "24h"}, {"--interval", "23h", "--timeout", "2s"}} {
+	for _, flags := range [][]string{{"--interval", "24h"}, {"--interval", "23h", "--install-timeout", "2s"}} {
 		if got := install(flags...); got.code != 3 || !strings.Contains(got.err, "the previous ones were installed again") || p.spec() != before {
 			t.Errorf("%q: %+v\nbefore %s\nnow    %s", flags, got, before, p.spec())
 		}

@@ -96,7 +96,7 @@ func TestCompleteCluster(t *testing.T) {
 	dir := t.TempDir()
 	t.Run("nodes of ssh", func(t *testing.T) {
 		t.Parallel()
-		for _, line := range []string{"rejoin --ssh root@cp1 --ssh ssh://root@cp2:22 |", "plan --ssh root@cp1 --ssh cp2 --exclude-node |", "save --ssh cp1 --ssh cp2 --from |"} {
+		for _, line := range []string{"rejoin --ssh root@cp1 --ssh ssh://root@cp2:22 |", "plan --ssh root@cp1 --ssh cp2 --exclude-node |", "save --ssh cp1 --ssh cp2 --node |"} {
 			args := strings.Fields(strings.TrimSuffix(line, "|"))
 			if got := run(t, append(append([]string{"__complete"}, args...), "")...); got.out != "cp1\ncp2\n:4\n" {
 				t.Errorf("%s: %+v", line, got)

@@ -113,7 +113,7 @@ func TestSaveBesideEarlierInstallation(t *testing.T) {
 			}
 		}
 		n.Write(t, tc.file, "name: [")
-		got := run(t, "node", "save", filepath.Join(t.TempDir(), "snap.db"), "--rootfs", n.Root, "--from", "data-dir")
+		got := run(t, "node", "save", filepath.Join(t.TempDir(), "snap.db"), "--rootfs", n.Root, "--source", "data-dir")
 		if (got.code == 0) != (tc.own != "") || !strings.Contains(got.out, tc.own) {
 			t.Errorf("%+v: %+v", tc, got)
 		}
@@ -225,11 +225,11 @@ users: [{name: x, user: {token: x}}], clusters: [{name: x, cluster: {server: "`+
 				{"undo", "live", "pods/x"},
 				{"status"},
 				{"plan", file},
-				{"run", file, "--yes"},
+				{"restore", file, "--yes"},
 			} {
 				got := run(t, append(args, "--kubeconfig", config)...)
 				text := strings.Join(strings.Fields(got.out+got.err), " ")
-				restores := args[0] == "plan" || args[0] == "run"
+				restores := args[0] == "plan" || args[0] == "restore"
 				if restores && (got.code != 6 || !strings.Contains(text, tc.restore) || !strings.Contains(text, tc.path)) {
 					t.Errorf("%v: %+v", args, got)
 				}

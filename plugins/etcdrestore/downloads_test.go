@@ -85,9 +85,9 @@ func TestArchiveIsDownloadedOnce(t *testing.T) {
 	write(c.Base)
 	write(c.Cut)
 	try(2, 2, "plan", url)
-	try(0, 2, "run", url)
+	try(0, 2, "restore", url)
 	write(c.Cut)
-	for _, file := range try(1, 3, "run", url) {
+	for _, file := range try(1, 3, "restore", url) {
 		text, err := os.ReadFile(file)
 		if kit.Must(t, err); bytes.Contains(text, value[100:132]) {
 			t.Errorf("%s is not encrypted", file)
@@ -95,7 +95,7 @@ func TestArchiveIsDownloadedOnce(t *testing.T) {
 		text[size/2]++
 		kit.Must(t, os.WriteFile(file, text, 0o600))
 	}
-	files := try(3, 3, "run", url)
+	files := try(3, 3, "restore", url)
 	try(3, 3, "ls", url)
 
 	kit.Must(t, os.Chtimes(files[0], time.Time{}, time.Now().Add(-2*scratch.Retention)))
@@ -117,7 +117,7 @@ func TestArchiveIsDownloadedOnce(t *testing.T) {
 	write(c.Base)
 	write(c.Cut)
 	try(2, 2, "plan", plain)
-	for _, file := range try(0, 2, "run", plain) {
+	for _, file := range try(0, 2, "restore", plain) {
 		info, err := os.Stat(file)
 		if kit.Must(t, err); info.Mode().Perm() != 0o600 || !strings.Contains(out.String(), "stays in "+filepath.Dir(file)) {
 			t.Errorf("%s has the mode %v\n%s", file, info.Mode(), &out)
@@ -127,7 +127,7 @@ func TestArchiveIsDownloadedOnce(t *testing.T) {
 		text[size/2]++
 		kit.Must(t, os.WriteFile(file, text, 0o600))
 	}
-	try(2, 2, "run", plain)
+	try(2, 2, "restore", plain)
 	try(0, 0, "cleanup")
 }
 

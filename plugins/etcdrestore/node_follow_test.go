@@ -105,7 +105,7 @@ func TestFollowWithoutRun(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	kit.Must(t, os.Mkdir(filepath.Join(dir, "log"), 0o700))
-	log := "== 2026-11-26T12:00:00Z begins: \"node run\"\nerror: another process is at work\nhint: wait\n== 2026-11-26T12:00:01Z has ended: refused (exit code 6)\n"
+	log := "== 2026-11-26T12:00:00Z begins: \"node restore\"\nerror: another process is at work\nhint: wait\n== 2026-11-26T12:00:01Z has ended: refused (exit code 6)\n"
 	kit.Must(t, os.WriteFile(filepath.Join(dir, "log", "restore-x.log"), []byte(log), 0o600))
 	follow := func(more ...string) transcript {
 		return run(t, append([]string{"node", "follow", "20261126T120000Z-4f2a", "--state-dir", dir}, more...)...)
@@ -159,7 +159,7 @@ func TestRunOrResume(t *testing.T) {
 		dir := t.TempDir()
 		path := filepath.Join(dir, "runs")
 		name, _ := carriesOut(t, path, happens)
-		args := []string{"node", "run", filepath.Join(path, name, "plan.json"), "--snapshot", filepath.Join(dir, "x.db"), "--yes", "--hold", "15m", "--or-resume", "--state-dir", path}
+		args := []string{"node", "restore", filepath.Join(path, name, "plan.json"), "--snapshot", filepath.Join(dir, "x.db"), "--yes", "--hold", "15m", "--or-resume", "--state-dir", path}
 		for range 2 {
 			if got := run(t, args...); got.code != want {
 				t.Errorf("want %d: %+v", want, got)
@@ -170,7 +170,7 @@ func TestRunOrResume(t *testing.T) {
 			t.Errorf("%d runs, %v", len(runs), err)
 		}
 	}
-	if got := run(t, "node", "run", "/nonexistent/snapshot.db", "--or-resume", "--state-dir", t.TempDir()); got.code != 2 || !strings.Contains(got.err, "needs a plan") {
+	if got := run(t, "node", "restore", "/nonexistent/snapshot.db", "--or-resume", "--state-dir", t.TempDir()); got.code != 2 || !strings.Contains(got.err, "needs a plan") {
 		t.Errorf("%+v", got)
 	}
 }

@@ -78,9 +78,9 @@ func TestUsageErrors(t *testing.T) {
 		"unknown format":       {[]string{"version", "-o", "table"}, "json, yaml", "--help"},
 		"unknown progress":     {[]string{"node", "save", "f", "--progress", "fancy"}, "auto, bar, plain", "--help"},
 		"argument to status":   {[]string{"node", "status", "now"}, "no argument expected", "--help"},
-		"unknown source":       {[]string{"node", "save", "f", "--from", "heaven"}, "live or data-dir", "--help"},
+		"unknown source":       {[]string{"node", "save", "f", "--source", "heaven"}, "live or data-dir", "--help"},
 		"unknown tail":         {[]string{"node", "save", "f", "--tail", "cut"}, "include or committed", "--help"},
-		"tail of a live one":   {[]string{"node", "save", "f", "--from", "live", "--tail", "include"}, "for a salvage", "--help"},
+		"tail of a live one":   {[]string{"node", "save", "f", "--source", "live", "--tail", "include"}, "for a salvage", "--help"},
 		"too many runs":        {[]string{"node", "runs", "a", "b"}, "one RUN expected", "--help"},
 		"save into a folder":   {[]string{"node", "save", "."}, "", ""},
 		"run that never was":   {[]string{"node", "runs", "x", "--rootfs", t.TempDir()}, "no such restore or rejoin", "node runs"},
@@ -120,7 +120,7 @@ func TestPlanAndFlags(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			got := run(t, append([]string{"node", "run", "--yes", "--state-dir", filepath.Join(dir, "runs")}, args...)...)
+			got := run(t, append([]string{"node", "restore", "--yes", "--state-dir", filepath.Join(dir, "runs")}, args...)...)
 			if got.code != 2 || got.out != "" || !strings.Contains(got.err, "plan") {
 				t.Errorf("%+v", got)
 			}
@@ -213,7 +213,7 @@ func TestCompletion(t *testing.T) {
 	}{
 		"verbs":   {[]string{"__complete", "node", ""}, "status\t"},
 		"formats": {[]string{"__complete", "node", "status", "-o", ""}, "json\nyaml\n"},
-		"sources": {[]string{"__complete", "node", "save", "--from", ""}, "live\ndata-dir\n"},
+		"sources": {[]string{"__complete", "node", "save", "--source", ""}, "live\ndata-dir\n"},
 		"script":  {[]string{"completion", "bash"}, "__complete"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -233,7 +233,7 @@ func TestRunPipe(t *testing.T) {
 	if err := unix.Mkfifo(pipe, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got := run(t, "node", "run", pipe, "--state-dir", filepath.Join(dir, "runs")); got.code == 0 || !strings.Contains(got.err, "error: ") {
+	if got := run(t, "node", "restore", pipe, "--state-dir", filepath.Join(dir, "runs")); got.code == 0 || !strings.Contains(got.err, "error: ") {
 		t.Errorf("%+v", got)
 	}
 }

@@ -118,7 +118,7 @@ func testSave(t *testing.T, n *nodetest.Node, c *etcdtest.Cluster, revision int6
 		checkPage(t, got.out)
 	}
 	none := file("none.db")
-	if got := run(t, "node", "save", none, "--rootfs", n.Root, "--from", "data-dir"); got.code != 6 || !strings.Contains(got.err, "running on the data directory") {
+	if got := run(t, "node", "save", none, "--rootfs", n.Root, "--source", "data-dir"); got.code != 6 || !strings.Contains(got.err, "running on the data directory") {
 		t.Errorf("salvage below a running etcd: %+v", got)
 	}
 	requireNothing(t, filepath.Dir(none))
@@ -138,7 +138,7 @@ func testSave(t *testing.T, n *nodetest.Node, c *etcdtest.Cluster, revision int6
 	savePacked()
 	c.Kill(t)
 	savePacked()
-	if got := run(t, "node", "save", none, "--rootfs", n.Root, "--from", "live"); got.code != 1 || !strings.Contains(got.err, "unreachable") {
+	if got := run(t, "node", "save", none, "--rootfs", n.Root, "--source", "live"); got.code != 1 || !strings.Contains(got.err, "unreachable") {
 		t.Errorf("live, of a dead member: %+v", got)
 	}
 	if got := run(t, "node", "save", live, "--rootfs", n.Root, "--force"); got.code != 0 || !strings.Contains(got.out, "saved at "+live+"\n") {

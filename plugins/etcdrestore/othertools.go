@@ -26,7 +26,7 @@ func otherTools() command.Instead {
 		},
 		"save":     {"backup", "create", "dump", "export", "snapshot", "snapshot save", "snapshot create"},
 		"plan":     {"dry-run", "preview", "simulate"},
-		"restore":  {"apply", "snapshot restore"},
+		"restore":  {"apply", "run", "snapshot restore"},
 		"resume":   {"continue", "retry"},
 		"rollback": {"abort", "cancel", "revert"},
 		"report":   {"history", "runs"},

@@ -50,7 +50,8 @@ func TestFirstAttempts(t *testing.T) {
 		"--ssh-sudo --ssh cp1 status":  "status --ssh-sudo --ssh cp1",
 		"node restor x.db":             "node restore x.db",
 		"restor x.db":                  "restore x.db",
-		"rnu x.db":                     "restore x.db",
+		"run x.db --yes":               "restore x.db --yes",
+		"node run x.db":                "node restore x.db",
 		"restore get":                  "see kubectl etcd-restore restore --help",
 		"node health":                  "node status",
 		"node undo x.db pods/a":        "undo x.db pods/a",
@@ -98,13 +99,10 @@ func TestAliases(t *testing.T) {
 		code := Run(t.Context(), cli.Streams{In: strings.NewReader(""), Out: &text, ErrOut: &text}, words(line))
 		return fmt.Sprint(code, " ", &text)
 	}
-	for alias, name := range map[string]string{"run": "restore", "node run": "node restore", "snapshot restore": "restore", "backup": "save", "snapshot save": "save"} {
+	for alias, name := range map[string]string{"snapshot restore": "restore", "backup": "save", "snapshot save": "save"} {
 		for _, line := range []string{"%s --help", "%s x.db", "-o json %s x.db", "%s x.db --no-such-flag", "help %s", "__complete %s --", "__complete %s x"} {
 			if strings.HasPrefix(alias, "snapshot") && !strings.HasPrefix(line, "%s") && !strings.HasPrefix(line, "-o") {
 				continue
-			}
-			if strings.HasPrefix(alias, "node") { // the processes of this machine change between two calls
-				line = strings.Replace(line, "x.db", "x.db --rootfs .", 1)
 			}
 			got := enter(fmt.Sprintf(line, alias))
 			if want := enter(fmt.Sprintf(line, name)); got != want {
@@ -124,19 +122,6 @@ func words(line string) (all []string) {
 		all = append(all, strings.Fields(part)...)
 	}
 	return all
-}
-
-// TestRestoreIsOffered checks that the lists of commands and the completion have "restore", and not its former name.
-func TestRestoreIsOffered(t *testing.T) {
-	t.Parallel()
-	for _, line := range []string{"--help", "node --help", "__complete r", "__complete node r", "__complete help r"} {
-		var text bytes.Buffer
-		Run(t.Context(), cli.Streams{In: strings.NewReader(""), Out: &text, ErrOut: io.Discard}, words(line))
-		offers := func(name string) bool { return regexp.MustCompile(`(?m)^ *` + name + `(\t|  )`).Match(text.Bytes()) }
-		if !offers("restore") || offers("run") {
-			t.Errorf("%s:\n%s", line, &text)
-		}
-	}
 }
 
 // TestFirstCommands checks that the help begins with the commands that every user needs.

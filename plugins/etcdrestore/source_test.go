@@ -25,8 +25,8 @@ func TestWrongURL(t *testing.T) {
 		}
 		for _, line := range []string{
 			"ls URL", "get URL cm", "diff URL FILE", "diff FILE URL", "log URL", "undo URL cm", "check-encryption URL",
-			"status URL", "plan URL", "run URL", "rebuild URL", "ready URL", "ready FILE --copy URL", "save URL",
-			"node plan URL", "node run URL", "node rebuild URL", "node save URL",
+			"status URL", "plan URL", "restore URL", "rebuild URL", "ready URL", "ready FILE --copy URL", "save URL",
+			"node plan URL", "node restore URL", "node rebuild URL", "node save URL",
 			"archive install URL", "archive drill URL", "archive prune URL --keep 7d", "archive repair URL",
 			"archive copy URL NEW", "archive copy NEW URL", "archive get-pki URL NEW", "archive keep-pki URL",
 		} {

@@ -114,7 +114,7 @@ func literal(n ast.Node) (text string, is bool) {
 func TestCommandsAreBuilt(t *testing.T) {
 	t.Parallel()
 	plugin, snapshotX := programs()
-	verbs := []string{"run"}
+	var verbs []string
 	for _, cmd := range slices.Concat(plugin.Commands(), snapshotX.Commands()) {
 		verbs = append(verbs, cmd.Name())
 	}

@@ -74,7 +74,7 @@ func (p promises) addCommand(cmd *cobra.Command, inherited bool) {
 		}
 		p[path] = "command"
 		flags.VisitAll(func(f *pflag.Flag) {
-			if !f.Hidden || f.Annotations["renamed"] != nil { // the old name of a flag is hidden, and still works
+			if !f.Hidden {
 				p.addFlag(path, f)
 			}
 		})

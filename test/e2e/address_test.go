@@ -53,7 +53,7 @@ func TestAddressesChanged(t *testing.T) {
 	work := s.Workstation(t, map[string]string{plugin: programs()[plugin]})
 	work.Must(t, append([]string{plugin, "save", "moved.db"}, work.SSH()...)...)
 	steps(3, 5)
-	work.Must(t, slices.Concat([]string{plugin, "run", "moved.db", "--yes", "--members", strings.Join(members, ",")}, work.SSH())...)
+	work.Must(t, slices.Concat([]string{plugin, "restore", "moved.db", "--yes", "--members", strings.Join(members, ",")}, work.SSH())...)
 	steps(6, 7)
 	s.connect(t)
 	s.eventually(t, func(ctx context.Context) error { return s.informer.Check(ctx, after()) })

@@ -142,7 +142,7 @@ func TestArchive(t *testing.T) {
 	// The plan contains the point in time, so that the run restores exactly the same data.
 	plan := a.work.Path("plan.json")
 	kit.Must(t, os.WriteFile(plan, []byte(a.must(t, plugin, "plan", fmt.Sprintf("%s@rev:%d", archiveURL, moment), "-o", "json")), 0o600))
-	a.must(t, plugin, "run", plan, "--yes")
+	a.must(t, plugin, "restore", plan, "--yes")
 	a.requireRestored(t)
 
 	// The archivers are still running, and continue with the new history.

@@ -105,7 +105,7 @@ func TestBarrierInCluster(t *testing.T) {
 	f.save(t)
 	last := f.Node(3)
 	last.PowerOff(t)
-	r := f.cluster(t, f.overSSH("run", f.work.Path(fromCP1), "--yes", "--exclude-node", "cp3")...)
+	r := f.cluster(t, f.overSSH("restore", f.work.Path(fromCP1), "--yes", "--exclude-node", "cp3")...)
 	requireCode(t, done, r)
 	run := regexp.MustCompile(`restored-(\S+)`).FindStringSubmatch(hostPath(t, f.node.Manifests(t)["etcd.yaml"]))[1]
 	last.PowerOn(t)

@@ -43,7 +43,7 @@ func (s *scene) restoreBehindBastion(t *testing.T) {
 	s.save(t)
 	require([]string{"status"}, address+" answers through "+s.node.Name)
 	require([]string{"plan", s.node.Name + ":" + snapshot}, "Objects, compared with etcd on "+s.node.Name)
-	require([]string{"run", s.node.Name + ":" + snapshot, "--yes"}, "1 configmap")
+	require([]string{"restore", s.node.Name + ":" + snapshot, "--yes"}, "1 configmap")
 	s.requireRestored(t)
 	require([]string{"check", "--wait=2m"})
 }

@@ -29,7 +29,7 @@ func (f *fleet) testCompletion(t *testing.T, run string) {
 		members = append(members, n.Name+"=https://"+n.Address(t)+":2380")
 	}
 	requireEqual(t, "nodes", nodes, f.completes(t, "rejoin"))
-	requireEqual(t, "nodes to leave out", nodes, f.completes(t, "run", "--exclude-node"))
+	requireEqual(t, "nodes to leave out", nodes, f.completes(t, "restore", "--exclude-node"))
 	requireEqual(t, "members", members, f.completes(t, "plan", "--members"))
 	requireEqual(t, "names of members", nodes, f.completes(t, "plan", "--assert-destroyed"))
 	requireEqual(t, "runs", []string{run}, f.completes(t, "check"))

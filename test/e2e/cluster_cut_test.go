@@ -12,7 +12,7 @@ import (
 // to all API servers continuously, through connections that are not cut.
 func (f *fleet) testCut(t *testing.T) {
 	n := f.Node(3)
-	run := func() []string { return f.overSSH("run", f.work.Path(fromCP1), "--yes") }
+	run := func() []string { return f.overSSH("restore", f.work.Path(fromCP1), "--yes") }
 
 	t.Run("before, from all", func(t *testing.T) {
 		f.save(t)

@@ -46,7 +46,7 @@ func (f *fleet) testFails(t *testing.T) {
 		h := harms[name]
 		ok := t.Run(name, func(t *testing.T) {
 			hold := n.HoldSSH(t, h.line)
-			p := f.start(t, f.overSSH("run", f.work.Path(fromCP1), "--yes")...)
+			p := f.start(t, f.overSSH("restore", f.work.Path(fromCP1), "--yes")...)
 			hold.Wait(t)
 			undo := h.do(t, f, n)
 			hold.Release(t)
@@ -68,14 +68,14 @@ func (f *fleet) testFails(t *testing.T) {
 	t.Run("completion", f.testCompletionOverSSH)
 	t.Run("a kubelet is stopped", func(t *testing.T) {
 		n.Kubelet(t, "stop")
-		requireCode(t, refused, f.cluster(t, f.overSSH("run", f.work.Path(fromCP1), "--yes")...))
+		requireCode(t, refused, f.cluster(t, f.overSSH("restore", f.work.Path(fromCP1), "--yes")...))
 		f.requireManifests(t)
 		n.Kubelet(t, "start")
 		f.requireOld(t)
 	})
 	t.Run("interrupted before anything is stopped", func(t *testing.T) {
 		hold := n.HoldSSH(t, "intent:stage/data")
-		p := f.start(t, f.overSSH("run", f.work.Path(fromCP1), "--yes")...)
+		p := f.start(t, f.overSSH("restore", f.work.Path(fromCP1), "--yes")...)
 		hold.Wait(t)
 		p.Interrupt(t)
 		hold.Release(t)

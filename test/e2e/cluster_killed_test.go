@@ -65,7 +65,7 @@ func (f *fleet) testKilled(t *testing.T) {
 func (f *fleet) killWorkstation(t *testing.T, line string) {
 	f.save(t)
 	hold := f.node.HoldSSH(t, line)
-	p := f.start(t, f.overSSH("run", f.work.Path(fromCP1), "--yes")...)
+	p := f.start(t, f.overSSH("restore", f.work.Path(fromCP1), "--yes")...)
 	hold.Wait(t)
 	if line == staging { // otherwise resume may find a node that has not staged, and cancel the run
 		f.awaitStaged(t, f.Nodes()[1:]...)
@@ -144,7 +144,7 @@ func (f *fleet) powerOff(t *testing.T, line string) {
 	t.Helper()
 	f.save(t)
 	hold := f.node.HoldSSH(t, line)
-	p := f.start(t, f.overSSH("run", f.work.Path(fromCP1), "--yes")...)
+	p := f.start(t, f.overSSH("restore", f.work.Path(fromCP1), "--yes")...)
 	hold.Wait(t)
 	f.PowerOff(t, f.Nodes()...)
 	p.Kill()
@@ -157,7 +157,7 @@ func (f *fleet) without(t *testing.T) {
 	f.save(t)
 	off := f.Node(3)
 	off.PowerOff(t)
-	args := f.overSSH("run", f.work.Path(fromCP1), "--yes")
+	args := f.overSSH("restore", f.work.Path(fromCP1), "--yes")
 	r := f.cluster(t, args...)
 	requireCode(t, refused, r)
 	if !strings.Contains(r.Stderr, "--exclude-node") || !strings.Contains(r.Stderr, "cp3") {

@@ -173,7 +173,7 @@ func (r *reader) testPartialRepair(t *testing.T) {
 // All members lose their meta pages. Their logs begin at a restore, so a salvage needs a database.
 func (s *setScene) testDamagedDatabases(t *testing.T) {
 	saved := s.save(t)
-	s.must(t, "run", setSnapshot, "--yes")
+	s.must(t, "restore", setSnapshot, "--yes")
 	s.requireRestored(t, saved)
 	all := []int{0, 1, 2}
 	s.Crash(t, all, func(volume string) { kit.Must(t, etcdset.LoseMetaPages(volume)) })

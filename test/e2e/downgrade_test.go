@@ -121,7 +121,7 @@ func TestDowngradeFails(t *testing.T) {
 			requireCode(t, refused, r)
 			requireText(t, r.Stderr, "taken during an upgrade")
 		}
-		output := archive.must(t, plugin, "run", fmt.Sprintf("%s@rev:%d", archiveURL, moment), "--downgrade", "--yes")
+		output := archive.must(t, plugin, "restore", fmt.Sprintf("%s@rev:%d", archiveURL, moment), "--downgrade", "--yes")
 		f.scene.requireRestored(t)
 		requireBack(t, old)
 		requireCode(t, done, f.cluster(t, "rollback", runName.FindString(output), "--to-old-data", "--yes"))
@@ -142,7 +142,7 @@ func TestDowngradeFails(t *testing.T) {
 	})
 	step(t, "from mirror pods that admission has changed", func(t *testing.T) {
 		f.node.Must(t, "mv", "/etc/kubernetes/tmp", "/root/copies")
-		r := f.cluster(t, f.overSSH("run", fromCP1, "--downgrade", "--yes")...)
+		r := f.cluster(t, f.overSSH("restore", fromCP1, "--downgrade", "--yes")...)
 		requireCode(t, done, r)
 		requireText(t, r.Stderr, "from the pods in the snapshot", "imagePullPolicy=Always", "resources.limits.memory=256Mi", "kube-scheduler gets "+manualFlag)
 		f.scene.requireRestored(t)
@@ -155,14 +155,14 @@ func TestDowngradeFails(t *testing.T) {
 	step(t, "the old API server does not start", func(t *testing.T) {
 		f.node.Shell(t, `cp -r /etc/kubernetes/tmp/kubeadm-backup-manifests-2* "$1"
 			sed -i 's/- --allow-privileged=true/- --no-such-flag/' "$1"/kube-apiserver.yaml`, "/etc/kubernetes/tmp/kubeadm-backup-manifests-old")
-		r := f.cluster(t, f.overSSH("run", fromCP1, "--downgrade", "--yes", "--serve-timeout=40s")...)
+		r := f.cluster(t, f.overSSH("restore", fromCP1, "--downgrade", "--yes", "--serve-timeout=40s")...)
 		requireCode(t, needsPerson, r)
 		requireCode(t, done, f.cluster(t, f.overSSH("rollback", runName.FindString(pasted(t, r.Stderr, "--to-old-data")), "--to-old-data", "--yes")...))
 		requireBack(t, upgraded)
 		f.requireUpgraded(t)
 	})
 	step(t, "without --downgrade", func(t *testing.T) {
-		r := f.cluster(t, f.overSSH("run", fromCP1, "--yes")...)
+		r := f.cluster(t, f.overSSH("restore", fromCP1, "--yes")...)
 		requireCode(t, done, r)
 		requireText(t, r.Stdout, "The snapshot is from another version of Kubernetes", "--downgrade")
 		f.requireVersionsDiffer(t, "kubeadm-config has v"+olderRelease)
@@ -185,7 +185,7 @@ func (f *fleet) testWrittenByKubeadm(t *testing.T, image string) {
 	requireCode(t, refused, r)
 	requireText(t, r.Stderr, image+" is not on this node, and cannot be pulled")
 	f.Registry(t, "start")
-	r = f.cluster(t, f.overSSH("run", "no-pods.db", "--downgrade", "--yes")...)
+	r = f.cluster(t, f.overSSH("restore", "no-pods.db", "--downgrade", "--yes")...)
 	requireCode(t, done, r)
 	requireText(t, r.Stderr, "from kubeadm, with the configuration in the snapshot")
 	requireText(t, f.node.Manifests(t)["kube-scheduler.yaml"], manualFlag)

@@ -94,7 +94,7 @@ func testEtcdHosts(t *testing.T, o lab.Options) {
 		if o.Events {
 			requireEvents = e.storeEvent(t)
 		}
-		requireCode(t, done, e.cluster(t, e.hosts, "run", fromCP1, "--yes"))
+		requireCode(t, done, e.cluster(t, e.hosts, "restore", fromCP1, "--yes"))
 		e.requireRestored(t)
 		requireEvents()
 		requireCode(t, done, e.cluster(t, e.hosts, "check", "--wait", "2m"))
@@ -102,7 +102,7 @@ func testEtcdHosts(t *testing.T, o lab.Options) {
 	t.Run("the API server is not part of the restore", e.testUnasked)
 	t.Run("the host of etcd loses its power", func(t *testing.T) {
 		e.save(t)
-		p := e.start(t, e.hosts, "run", fromCP1, "--yes", "--progress=plain")
+		p := e.start(t, e.hosts, "restore", fromCP1, "--yes", "--progress=plain")
 		p.Until(t, "stop/containers")
 		host.PowerOff(t)
 		p.Kill()

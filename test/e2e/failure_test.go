@@ -21,11 +21,11 @@ func (s *scene) testRefusals(t *testing.T) {
 	s.save(t)
 	t.Run("torn", func(t *testing.T) {
 		s.node.Shell(t, `head -c -4096 "$1" >"$1".torn`, snapshot)
-		requireCode(t, corrupt, s.run(t, "run", snapshot+".torn", "--yes"))
+		requireCode(t, corrupt, s.run(t, "restore", snapshot+".torn", "--yes"))
 	})
 	t.Run("not a snapshot", func(t *testing.T) {
-		requireCode(t, corrupt, s.run(t, "run", "/etc/hostname", "--yes"))
-		r := s.run(t, "run", "/opt/kubeadm.yaml", "--yes") // it could be a plan, but it is not
+		requireCode(t, corrupt, s.run(t, "restore", "/etc/hostname", "--yes"))
+		r := s.run(t, "restore", "/opt/kubeadm.yaml", "--yes") // it could be a plan, but it is not
 		requireCode(t, usage, r)
 		if !strings.Contains(r.Stderr, "InitConfiguration") {
 			t.Errorf("the error does not contain the kind of the file:\n%s", r.Stderr)
@@ -33,7 +33,7 @@ func (s *scene) testRefusals(t *testing.T) {
 	})
 	t.Run("of another cluster", func(t *testing.T) {
 		s.node.Write(t, "/root/other.db", otherCluster(t), 0o600)
-		r := s.run(t, "run", "/root/other.db", "--yes")
+		r := s.run(t, "restore", "/root/other.db", "--yes")
 		requireCode(t, refused, r)
 		if !strings.Contains(r.Stderr, "SnapshotOrigin") {
 			t.Errorf("the restore was refused for another reason:\n%s", r.Stderr)

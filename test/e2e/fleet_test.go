@@ -106,7 +106,7 @@ func (f *fleet) restore(t *testing.T, connection ...string) {
 	began := time.Now()
 	clusters := f.history.Clusters()
 	hooks, fired := f.hooks()
-	r := f.cluster(t, slices.Concat([]string{"run", f.work.Path(fromCP1), "--yes"}, hooks, connection)...)
+	r := f.cluster(t, slices.Concat([]string{"restore", f.work.Path(fromCP1), "--yes"}, hooks, connection)...)
 	requireCode(t, done, r)
 	for _, loss := range []string{"  Restores: ", "1 configmap", "  removes "} {
 		if len(connection) == 0 && !strings.Contains(r.Stderr, loss) { // the preview is only printed if an API server is used anyway

@@ -29,7 +29,7 @@ func TestUnusableImages(t *testing.T) {
 		s.work = c.Lab.Workstation(t, release)
 		s.image = nil
 		saved := s.save(t)
-		requireText(t, s.must(t, "run", setSnapshot, "--yes").Stderr, "ghcr.io/etcd-restore/etcd-restore:0.0.1")
+		requireText(t, s.must(t, "restore", setSnapshot, "--yes").Stderr, "ghcr.io/etcd-restore/etcd-restore:0.0.1")
 		s.requireRestored(t, saved)
 		s.requireNoWorkPods(t)
 	})

@@ -15,10 +15,10 @@ import (
 func TestInhabited(t *testing.T) {
 	c := setUpInhabited(t, lab.Options{Workers: 1})
 	var run string
-	step(t, "run", func(t *testing.T) {
+	step(t, "restore", func(t *testing.T) {
 		c.save(t, c.pods)
 		plan := c.pods(t, "plan", fromCP1)
-		r := c.pods(t, "run", fromCP1, "--yes")
+		r := c.pods(t, "restore", fromCP1, "--yes")
 		requireCode(t, done, r)
 		run = runName.FindString(r.Stdout)
 		c.requireAfterwards(t, planOf(t, plan, r), before())
@@ -73,7 +73,7 @@ func TestInhabitedUnits(t *testing.T) {
 	c := setUpInhabited(t, lab.Options{EtcdHosts: 1, Units: true})
 	c.save(t, c.ssh)
 	plan := c.ssh(t, "plan", fromCP1)
-	r := c.ssh(t, "run", fromCP1, "--yes")
+	r := c.ssh(t, "restore", fromCP1, "--yes")
 	requireCode(t, done, r)
 	c.requireAfterwards(t, planOf(t, plan, r), before())
 }
@@ -87,9 +87,9 @@ func TestInhabitedCluster(t *testing.T) {
 		c.Node(3).SpoilData(t)
 		c.requireAfterwards(t, c.rejoinAsAdvised(t, c.work, c.Node(3)), after())
 	})
-	step(t, "run", func(t *testing.T) {
+	step(t, "restore", func(t *testing.T) {
 		plan := c.ssh(t, "plan", fromCP1)
-		r := c.ssh(t, "run", fromCP1, "--yes")
+		r := c.ssh(t, "restore", fromCP1, "--yes")
 		requireCode(t, done, r)
 		c.requireAfterwards(t, planOf(t, plan, r), before())
 	})
@@ -103,7 +103,7 @@ func TestInhabitedDowngrade(t *testing.T) {
 	c.save(t, c.ssh)
 	c.node.Shell(t, `kubeadm upgrade apply "$(kubeadm version -o short)" --yes --ignore-preflight-errors=all; rm -r /etc/kubernetes/tmp`)
 	plan := c.ssh(t, "plan", fromCP1, "--downgrade")
-	r := c.ssh(t, "run", fromCP1, "--downgrade", "--yes")
+	r := c.ssh(t, "restore", fromCP1, "--downgrade", "--yes")
 	requireCode(t, done, r)
 	requireText(t, r.Stderr, "from the pods in the snapshot")
 	c.node.Must(t, "rm", "/opt/bin/kubeadm", "/opt/bin/kubelet") // the new kubelet has never run, but a reboot would start it

@@ -17,7 +17,7 @@ func TestIPv6(t *testing.T) {
 	a.must(t, plugin, "archive", "keep-pki", archiveURL, "--yes")
 	a.save(t)
 	a.node.CopyTo(t, snapshot, a.work.Path("snapshot.db"))
-	a.must(t, plugin, "run", a.work.Path("snapshot.db"), "--yes")
+	a.must(t, plugin, "restore", a.work.Path("snapshot.db"), "--yes")
 	a.requireRestored(t)
 	a.await(t, a.revision(t))
 

@@ -85,8 +85,8 @@ func beforeRestore() []row {
 		enter("check-encryption snap.db", ends(anyWorkstation, 2, "this is not a control-plane node")),
 		onEtcd("plan snap.db", 0, "Restore of "),
 		onEtcd("plan MEMBER:/root/snap.db", 0, "Restore of MEMBER:/root/snap.db"),
-		onEtcd("run snap.db --dry-run=client", 0, "not run"),
-		onEtcd("run snap.db --dry-run=server", 0, "passed"),
+		onEtcd("restore snap.db --dry-run=client", 0, "not run"),
+		onEtcd("restore snap.db --dry-run=server", 0, "passed"),
 		onEtcd("rejoin MEMBER --dry-run", 6, alone),
 		onEtcd("rejoin MEMBER --yes", 6, alone),
 		rebuild("rebuild snap.db --pki pki --dry-run"),
@@ -128,7 +128,7 @@ func restoring() []row {
 	return []row{
 		enter("undo snap.db cm/deleted -n shop", works(inCluster, "--yes"), ends(plain, 1, noObjects)).that(followsChange),
 		enter("undo live cm/kept -n shop --force", works(inCluster, "--yes"), ends(plain, 1, "undo needs an API server")).that(followsChange),
-		onEtcd("run snap.db --yes", 0, "Restored: ").that(restores),
+		onEtcd("restore snap.db --yes", 0, "Restored: ").that(restores),
 		enter("check RUN --wait 2m", works(reaching, "After restore")),
 		enter("report", works(reaching, "| complete |")),
 		onEtcd("fix-paths", 0, "nothing to fix"),
@@ -159,7 +159,7 @@ func onHosts() []row {
 		enter("node save stopped.db --source data-dir", noEtcd, ends(withEtcd, 6, "--source live")),
 		enter("node save old.db --old-data-of RUN", works(withEtcd, "old.db"), ends(apiHost, 6, "has no old data")),
 		enter("node plan snap.db", works(withEtcd, "On this node, member"), noEtcd),
-		enter("node run snap.db", asks, noEtcd),
+		enter("node restore snap.db", asks, noEtcd),
 		enter("node runs", works(anyHost, "complete")),
 		enter("node runs RUN", works(anyHost, "complete")),
 		enter("node follow RUN", works(anyHost, `{"state":`)),
@@ -195,7 +195,7 @@ func onHosts() []row {
 		enter("node sweep --check", works(anyHost, "")),
 		enter("node sweep", works(anyHost, "")),
 		enter("node leave --name version -- version", works(anyHost, "version")),
-		enter("node run snap.db --yes", works(withEtcd&^etcdHost, "Restored")).that(restores), // TestEtcdHosts restores only the host of etcd
+		enter("node restore snap.db --yes", works(withEtcd&^etcdHost, "Restored")).that(restores), // TestEtcdHosts restores only the host of etcd
 	}
 }
 

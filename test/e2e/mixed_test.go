@@ -21,7 +21,7 @@ func TestMixture(t *testing.T) {
 	e.saveWith(t, func() { requireCode(t, done, e.cluster(t, hosts, "save", fromCP1)) })
 	requireText(t, e.cluster(t, hosts, "status").Stdout, "HEALTHY: 2 of 2 members healthy")
 
-	r := e.cluster(t, hosts, "run", fromCP1, "--yes")
+	r := e.cluster(t, hosts, "restore", fromCP1, "--yes")
 	requireCode(t, done, r)
 	e.requireRestored(t)
 	requireCode(t, done, e.cluster(t, hosts, "check", "--wait", "2m"))

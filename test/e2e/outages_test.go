@@ -67,7 +67,7 @@ func (o *outages) testHelperPods(t *testing.T) {
 		})
 	}
 	o.save(t)
-	requireText(t, drop("run", "cp1:"+snapshot, "--yes"), "Restored: ")
+	requireText(t, drop("restore", "cp1:"+snapshot, "--yes"), "Restored: ")
 	o.requireRestored(t)
 	requireText(t, drop("cleanup"), "cp1: removed")
 	o.node.Must(t, "test", "!", "-e", transport.Programs)
@@ -90,7 +90,7 @@ func (o *outages) testStatefulSet(t *testing.T) {
 		})
 	}
 	saved := s.save(t)
-	drop("run in a StatefulSet", setSnapshot)
+	drop("restore in a StatefulSet", setSnapshot)
 	s.requireRestored(t, saved)
 	drop("rejoin in a StatefulSet", etcdset.Pod(1), "--ignore-preflight-errors=HealthyMember")
 	s.requireUnchanged(t)

@@ -73,7 +73,7 @@ func TestPodFollowsLinks(t *testing.T) {
 			}
 			return nil
 		})
-		work.Must(t, plugin, "run", "whole.db", "--yes")
+		work.Must(t, plugin, "restore", "whole.db", "--yes")
 		s.requireRestored(t)
 		requireText(t, work.Must(t, plugin, "status").Stdout, "HEALTHY")
 	})

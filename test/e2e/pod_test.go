@@ -169,7 +169,7 @@ func (s *scene) testLeft(t *testing.T) {
 	s.node.Must(t, "cp", snapshot, file)
 	n, err := s.podNode(t, s.config, nil)
 	kit.Must(t, err)
-	job := transport.Job{Name: "restore", Args: []string{"node", "run", file, "--yes"}}
+	job := transport.Job{Name: "restore", Args: []string{"node", "restore", file, "--yes"}}
 	kit.Must(t, n.Leave(t.Context(), job))
 	if err := n.Close(); err != nil && !errors.Is(err, transport.ErrConnection) { // the API server may have been stopped
 		t.Error(err)

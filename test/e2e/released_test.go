@@ -26,7 +26,7 @@ func TestReleased(t *testing.T) {
 func (s *scene) testReleased(t *testing.T, commit string) {
 	s.node.Write(t, "/opt/bin/released", buildReleased(t, commit, plugin), 0o755)
 	old := func(mode string) []string {
-		return append([]string{"released", "node"}, restore("--data-dir-mode="+mode)...)
+		return []string{"released", "node", "run", snapshot, "--yes", "--data-dir-mode=" + mode} // the oldest releases lack "node restore"
 	}
 	kill := func(t *testing.T, line, mode string) {
 		s.save(t)

@@ -57,7 +57,7 @@ func TestRoles(t *testing.T) {
 	began := time.Now()
 	for _, line := range []string{
 		"status",
-		"archive install /mnt/archive --unencrypted --image archiver --timeout 0 --keep 14d",
+		"archive install /mnt/archive --unencrypted --image archiver --install-timeout 0 --keep 14d",
 		"archive status",
 		"ready",
 		"archive remove --yes",

@@ -149,7 +149,9 @@ func (s *scene) inspect(t *testing.T, text string) {
 func node(args ...string) []string { return append([]string{plugin, "node"}, args...) }
 
 // restore returns the arguments that most tests use to restore the snapshot.
-func restore(flags ...string) []string { return append([]string{"run", snapshot, "--yes"}, flags...) }
+func restore(flags ...string) []string {
+	return append([]string{"restore", snapshot, "--yes"}, flags...)
+}
 
 func (s *scene) requireManifests(t *testing.T) {
 	t.Helper()

@@ -34,7 +34,7 @@ func TestSeveralMembers(t *testing.T) {
 	})
 	f.planByHand(t)
 	t.Run("rolled back because the other nodes do not arrive", func(t *testing.T) {
-		r := f.run(t, "run", planFile, "--yes", "--meet-timeout", "3s")
+		r := f.run(t, "restore", planFile, "--yes", "--meet-timeout", "3s")
 		requireCode(t, rolledBack, r)
 		if !strings.Contains(r.Stderr, "stop/others") {
 			t.Errorf("rolled back for another reason:\n%s", r.Stderr)
@@ -42,7 +42,7 @@ func TestSeveralMembers(t *testing.T) {
 		f.requireOld(t)
 	})
 	began := time.Now()
-	for _, r := range f.everywhere(t, node("run", planFile, "--yes")...) {
+	for _, r := range f.everywhere(t, node("restore", planFile, "--yes")...) {
 		requireCode(t, done, r)
 	}
 	longest, from := f.history.Gap(began)

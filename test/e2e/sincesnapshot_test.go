@@ -122,8 +122,8 @@ func (s *scene) testWebhookInSnapshot(t *testing.T) {
 		out, _ := cmd.CombinedOutput()
 		return lab.Result{Code: cmd.ProcessState.ExitCode(), Stdout: string(out)}
 	}
-	requireCode(t, done, workstation("run", file, "--yes")) // works despite the webhook, because the helper pod was copied to the new etcd
-	r := workstation("check")                               // needs a new helper pod
+	requireCode(t, done, workstation("restore", file, "--yes")) // works despite the webhook, because the helper pod was copied to the new etcd
+	r := workstation("check")                                   // needs a new helper pod
 	requireCode(t, refused, r)
 	patch := regexp.MustCompile(`kubectl patch validatingwebhookconfiguration policy .*?'.*?'`).FindString(r.Stdout)
 	if patch == "" {

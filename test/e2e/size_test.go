@@ -68,7 +68,7 @@ func TestSize(t *testing.T) {
 	}
 
 	// No worker returns after the restore, and the old data shows why.
-	restored := c.Measure("run s.db --yes SSH")
+	restored := c.Measure("restore s.db --yes SSH")
 	requireCode(t, done, restored.Result)
 	requireText(t, strings.Join(strings.Fields(restored.Stdout), " "), "already off or not ready before: "+large.Worker(1), "if the machines are gone: "+large.Worker(0))
 	checked := c.Measure("check --wait 4s -o json SSH")

@@ -14,7 +14,7 @@ func (s *setScene) testOwnImage(t *testing.T) {
 	s.requireState(t, "healthy")
 	saved := s.save(t)
 	s.must(t, "ready", setSnapshot, "--accept", "upgrade,machines,store")
-	s.must(t, "run", setSnapshot, "--yes")
+	s.must(t, "restore", setSnapshot, "--yes")
 	s.requireRestored(t, saved)
 	requireText(t, s.must(t, "report").Stdout, "| Revision | ok |")
 	s.must(t, "rejoin", etcdset.Pod(1), "--yes", "--ignore-preflight-errors=HealthyMember")

@@ -40,7 +40,7 @@ func (s *setScene) record(t *testing.T) map[string]string {
 // runUntil starts a restore of the snapshot, and returns when it has recorded a line. The restore continues meanwhile.
 func (s *setScene) runUntil(t *testing.T, line string) *lab.Process {
 	t.Helper()
-	return s.startUntil(t, line, "run", setSnapshot, "--yes")
+	return s.startUntil(t, line, "restore", setSnapshot, "--yes")
 }
 
 // startUntil is like runUntil, for any command.
@@ -78,7 +78,7 @@ func (s *setScene) testResume(t *testing.T) {
 		s.killAt(t, line)
 		if line == setAside {
 			s.requireState(t, "unfinished")
-			requireCode(t, refused, s.try(t, "run", setSnapshot, "--yes"))
+			requireCode(t, refused, s.try(t, "restore", setSnapshot, "--yes"))
 		}
 		s.must(t, "resume")
 		requireEqual(t, "the last line", "finished complete", s.record(t)["step"])

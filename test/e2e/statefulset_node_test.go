@@ -34,7 +34,7 @@ func TestStatefulSetLosesNode(t *testing.T) {
 	s.kubectl(t, "wait pod "+pod+" --for condition=Ready=false --timeout 110s")
 	requireText(t, s.must(t, "status").Stdout, "kubelet of w1")
 	s.save(t)
-	requireCode(t, refused, s.try(t, "run", setSnapshot, "--yes"))
+	requireCode(t, refused, s.try(t, "restore", setSnapshot, "--yes"))
 	replaceClaim()
 	s.shape = s.Shape(t)
 	s.requireAfterwards(t)

@@ -99,7 +99,7 @@ func (s *setScene) testTwoClaimsDeleted(t *testing.T) {
 		t.Errorf("status suggests a flag for control planes")
 	}
 	s.must(t, "save", setSnapshot, "--node", etcdset.Pod(0))
-	s.must(t, "run", setSnapshot, "--yes")
+	s.must(t, "restore", setSnapshot, "--yes")
 	s.requireRestored(t, s.latest)
 	s.requireAfterwards(t)
 }
@@ -113,7 +113,7 @@ func (s *setScene) testShrunk(t *testing.T) {
 	}
 	s.Scale(t, 0)
 	s.AwaitStopped(t)
-	s.must(t, "run", setSnapshot, "--yes")
+	s.must(t, "restore", setSnapshot, "--yes")
 	s.requireRestored(t, saved)
 	s.requireAfterwards(t)
 }
@@ -171,12 +171,12 @@ func (s *setScene) testOldData(t *testing.T) {
 	old := s.latest
 	s.must(t, "plan", setSnapshot)
 	requireEqual(t, "the StatefulSet after plan", s.shape, s.Shape(t))
-	s.must(t, "run", setSnapshot, "--yes")
+	s.must(t, "restore", setSnapshot, "--yes")
 	s.requireRestored(t, saved)
 	rolledBack := s.must(t, "rollback", s.record(t)["run"], "--to-old-data", "--yes")
 	s.requireRestored(t, old)
 
-	askedAgain := s.try(t, "run", setSnapshot)
+	askedAgain := s.try(t, "restore", setSnapshot)
 	for _, question := range []string{rolledBack.Stderr, askedAgain.Stderr} {
 		requireText(t, question, "StatefulSet "+s.Namespace+"/")
 		for _, warning := range warningLabel.FindAllString(question, -1) {
@@ -215,7 +215,7 @@ func (s *setScene) testArchive(t *testing.T) {
 	moment := s.write(t)
 	s.write(t)
 	awaitArchived()
-	s.must(t, "run", fmt.Sprintf("%s@rev:%d", archiveURL, moment.Revision), "--archive-key", a.key(), "--yes")
+	s.must(t, "restore", fmt.Sprintf("%s@rev:%d", archiveURL, moment.Revision), "--archive-key", a.key(), "--yes")
 	s.requireRestored(t, moment)
 	s.requireAfterwards(t)
 	awaitArchived()

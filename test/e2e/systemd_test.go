@@ -14,7 +14,7 @@ import (
 func TestSystemd(t *testing.T) {
 	s := setUp(t, lab.Options{Systemd: true})
 	work := s.Workstation(t, map[string]string{plugin: programs()[plugin]})
-	run := append([]string{plugin, "run", work.Path(fromCP1), "--yes"}, work.SSH()...)
+	run := append([]string{plugin, "restore", work.Path(fromCP1), "--yes"}, work.SSH()...)
 
 	t.Run("the workstation and its login are killed", func(t *testing.T) {
 		s.save(t)

@@ -69,7 +69,7 @@ func TestTimeMachine(t *testing.T) {
 		n.LoseData(t, 0)
 	}
 	a.down(t)
-	a.must(t, plugin, append([]string{"run", archiveURL, "--yes"}, a.work.SSH()...)...)
+	a.must(t, plugin, append([]string{"restore", archiveURL, "--yes"}, a.work.SSH()...)...)
 	a.wait(t, 2*time.Minute)
 	a.eventually(t, webServes)
 	a.await(t, a.revision(t)) // the archivers continue

@@ -86,7 +86,7 @@ func (p *plane) testServing(t *testing.T) {
 	hosts := p.EtcdHosts()
 	p.save(t)
 	p.must(t, hosts, "plan", fromCP1)
-	p.must(t, hosts, "run", fromCP1, "--yes")
+	p.must(t, hosts, "restore", fromCP1, "--yes")
 	p.requireHealthy(t)
 	r := p.must(t, hosts, "check", "--wait", "2m", "-o", "json")
 	requireJSON(t, "Check", r)
@@ -103,7 +103,7 @@ func (p *plane) testServing(t *testing.T) {
 // All members lose their power when all nodes are stopped. After they have booted, resume completes the restore.
 func (p *plane) testPowerLoss(t *testing.T) {
 	p.save(t)
-	run := p.start(t, p.all, "run", fromCP1, "--yes", "--progress=plain")
+	run := p.start(t, p.all, "restore", fromCP1, "--yes", "--progress=plain")
 	run.Until(t, "stop/containers")
 	p.PowerOff(t, p.members...)
 	run.Kill()
@@ -118,7 +118,7 @@ func (p *plane) testWithout(t *testing.T, count int) {
 	off := p.members[3-count:]
 	p.PowerOff(t, off...)
 	nodes := slices.DeleteFunc(slices.Clone(p.all), func(n *lab.Node) bool { return slices.Contains(off, n) })
-	args := []string{"run", fromCP1, "--yes"}
+	args := []string{"restore", fromCP1, "--yes"}
 	if count > 1 {
 		p.down(t)
 	}

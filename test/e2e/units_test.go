@@ -36,7 +36,7 @@ func testUnits(t *testing.T, o lab.Options, connections ...string) {
 				return work.Must(t, append(append([]string{plugin}, words...), connection...)...).Stdout
 			}
 			s.saveWith(t, func() { runPlugin("save", name+".db") })
-			runPlugin("run", name+".db", "--yes")
+			runPlugin("restore", name+".db", "--yes")
 			s.requireRestored(t)
 			if output := runPlugin("status"); !strings.Contains(output, "HEALTHY: ") {
 				t.Errorf("%s", output)

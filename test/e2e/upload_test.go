@@ -24,14 +24,14 @@ func (f *fleet) testUpload(t *testing.T) {
 	slow := f.Node(2)
 	slow.Slow(t, "24mbit")
 	t.Run("workstation dies", func(t *testing.T) {
-		p := f.start(t, f.overSSH("run", f.work.Path(fromCP1), "--yes")...)
+		p := f.start(t, f.overSSH("restore", f.work.Path(fromCP1), "--yes")...)
 		f.arrived(t, slow, 2<<20)
 		p.Kill()
 		f.requireOld(t)
 	})
 	before := f.partial(slow)
 	t.Run("network breaks", func(t *testing.T) {
-		p := f.start(t, f.overSSH("run", f.work.Path(fromCP1), "--yes", "--progress=plain")...)
+		p := f.start(t, f.overSSH("restore", f.work.Path(fromCP1), "--yes", "--progress=plain")...)
 		f.arrived(t, slow, before+2<<20)
 		if now := f.partial(slow); now < before {
 			t.Errorf("the upload started again: %d bytes before, now %d", before, now)

@@ -31,7 +31,7 @@ func TestRollbackWithoutID(t *testing.T) {
 	s := newScene(t, etcdtest.Config{Size: 3})
 	snapshot := s.save(t)
 	s.put(t, "late")
-	s.expect(t, 0, "run", snapshot, "--yes")
+	s.expect(t, 0, "restore", snapshot, "--yes")
 	restore := s.lastRun()
 	s.crashLast(t)
 	s.expect(t, 0, "rejoin", s.last.Name, "--yes")
@@ -55,10 +55,10 @@ func TestRollbackAfterFailure(t *testing.T) {
 	t.Parallel()
 	s := newScene(t, etcdtest.Config{Size: 1})
 	snapshot := s.save(t)
-	s.expect(t, 0, "run", snapshot, "--yes")
+	s.expect(t, 0, "restore", snapshot, "--yes")
 	first := s.lastRun()
 	s.put(t, "late")
-	if code, output := s.plugin(t, append([]string{"run", snapshot, "--yes", "--hook", "before-stop=false"}, s.Flags...)...); code == 0 || s.lastRun() == first {
+	if code, output := s.plugin(t, append([]string{"restore", snapshot, "--yes", "--hook", "before-stop=false"}, s.Flags...)...); code == 0 || s.lastRun() == first {
 		t.Fatalf("the second restore has not failed:\n%s", output)
 	}
 
@@ -70,7 +70,7 @@ func TestRollbackAfterFailure(t *testing.T) {
 func TestRollbackOfOtherCluster(t *testing.T) {
 	t.Parallel()
 	s := newScene(t, etcdtest.Config{Size: 1})
-	s.expect(t, 0, "run", s.save(t), "--yes")
+	s.expect(t, 0, "restore", s.save(t), "--yes")
 	s.Scale(0)
 	s.last.DataDir += "-new"
 	s.container.Env[1].Value += "-new"

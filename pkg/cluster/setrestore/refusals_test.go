@@ -33,7 +33,7 @@ func TestStatefulSetRefusals(t *testing.T) {
 		t.Run(text, func(t *testing.T) {
 			change(edit)
 			before := n.state(t)
-			out := n.expect(t, refused, "run", snapshot, "--yes")
+			out := n.expect(t, refused, "restore", snapshot, "--yes")
 			requireTexts(t, out, text, "hint:")
 			if after := n.state(t); after != before {
 				t.Errorf("the namespace was\n%s\nand is\n%s", before, after)
@@ -135,6 +135,6 @@ func TestOtherCommands(t *testing.T) {
 	requireTexts(t, s.expect(t, refused, "plan", snapshot, "--ignore-preflight-errors=all"), "entrypoint")
 	s.container.Command, s.container.ReadinessProbe = []string{"sh", "-c", "exec etcd"}, &corev1.Probe{InitialDelaySeconds: 60}
 	requireTexts(t, s.expect(t, 0, "plan", snapshot, "-o", "json"), `"downtimeSeconds": 80`)
-	s.expect(t, 0, "run", snapshot, "--yes")
+	s.expect(t, 0, "restore", snapshot, "--yes")
 	s.requireKeys(t, "early ")
 }

@@ -10,7 +10,7 @@ import (
 
 func TestLastWords(t *testing.T) {
 	t.Parallel()
-	const begins, ended = "== 2026-11-26T12:00:00Z begins: \"node run\"\n", "== 2026-11-26T12:00:01Z has ended: refused (exit code 6)\n"
+	const begins, ended = "== 2026-11-26T12:00:00Z begins: \"node restore\"\n", "== 2026-11-26T12:00:01Z has ended: refused (exit code 6)\n"
 	for name, tc := range map[string]struct{ log, want string }{
 		"an error":            {begins + "some words\nerror: another process is at work\nhint: wait for it\n" + ended, "another process is at work"},
 		"of several lines":    {begins + "error: refused\n  Disk: full\n" + ended, "refused\n  Disk: full"},

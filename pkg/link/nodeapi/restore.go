@@ -62,7 +62,7 @@ type Restore struct {
 
 // Job returns the job with a name.
 func (r Restore) Job(name string) transport.Job {
-	args := command("run", r.Plan).snapshot(r.Snapshot).with("--yes", "--or-resume", "--progress=none").when(r.Urgent, task.UrgentFlag)
+	args := command("restore", r.Plan).snapshot(r.Snapshot).with("--yes", "--or-resume", "--progress=none").when(r.Urgent, task.UrgentFlag)
 	return args.with(settings.Arguments(settings.NodeRun, r.Settings)...).list("ignore-preflight-errors", r.Ignore).job(name)
 }
 

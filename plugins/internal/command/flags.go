@@ -9,19 +9,6 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// annotationRenamed marks a hidden flag that is the old name of another flag.
-const annotationRenamed = "renamed"
-
-// OldName adds a hidden flag that sets the flag name. Call it where that flag is added, because other programs use the
-// options of a command without its command tree.
-func OldName(fs *pflag.FlagSet, old, name string) {
-	f := fs.Lookup(name)
-	fs.AddFlag(&pflag.Flag{
-		Name: old, Usage: f.Usage, Value: f.Value, DefValue: f.DefValue, Hidden: true,
-		Annotations: map[string][]string{annotationRenamed: {name}},
-	})
-}
-
 // SetFlag sets a flag to a value that is not from the command line. For a boolean flag, the error names the valid values.
 func SetFlag(fs *pflag.FlagSet, name, value string) error {
 	err := fs.Set(name, value)

@@ -36,24 +36,12 @@ func titled(title, body string) string {
 	return "\n" + title + "\n" + strings.TrimRight(body, "\n") + "\n"
 }
 
-// annotationFormerName is the annotation of a command with the alias that its help does not show.
-const annotationFormerName = "former name"
-
-// FormerName lets a command keep working under an earlier name, which help, completion and hints do not offer.
-func FormerName(cmd *cobra.Command, name string) {
-	annotate(cmd, annotationFormerName, name)
-	cmd.Aliases = append(cmd.Aliases, name)
-}
-
 // usageLines returns the ways to call a command: by its name, by each alias, and with a subcommand.
 func usageLines(cmd *cobra.Command) (text string) {
 	path := cmd.CommandPath()
 	if _, group := cmd.Annotations[annotationGroup]; !group {
 		text = "  " + cmd.UseLine() + "\n"
 		for _, alias := range cmd.Aliases {
-			if alias == cmd.Annotations[annotationFormerName] {
-				continue
-			}
 			text += "  " + strings.TrimSuffix(path, cmd.Name()) + alias + strings.TrimPrefix(cmd.UseLine(), path) + "\n"
 		}
 	}

@@ -38,8 +38,8 @@ func throughPods(commands ...string) func(*cluster) {
 
 func restoreOnNode(c *cluster) {
 	began := time.Now()
-	output := c.node.Must(c.t, timeline.Command(pluginName, "node", "run", snapshot, "--yes")...)
-	c.parts = append(c.parts, part{name: "run", took: time.Since(began), output: output})
+	output := c.node.Must(c.t, timeline.Command(pluginName, "node", "restore", snapshot, "--yes")...)
+	c.parts = append(c.parts, part{name: "restore", took: time.Since(began), output: output})
 	c.log(output)
 }
 

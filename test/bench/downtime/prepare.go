@@ -64,7 +64,7 @@ func (c *cluster) restartKubelets() {
 		until (($(crictl ps -q --name '^(etcd|kube-apiserver|kube-controller-manager|kube-scheduler)$' | wc -l) == 4)); do sleep 0.2; done`)
 }
 
-// takeSnapshot saves a snapshot to a file on this machine. Only a single node keeps a copy, for "node run".
+// takeSnapshot saves a snapshot to a file on this machine. Only a single node keeps a copy, for "node restore".
 func (c *cluster) takeSnapshot(file string) {
 	c.node.Snapshot(c.t, snapshot)
 	c.node.CopyTo(c.t, snapshot, file)

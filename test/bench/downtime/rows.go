@@ -45,7 +45,7 @@ func rows(nodes int, largeBytes int64) []row {
 	fresh := state{name: "status-first", readOnly: true, cause: func(c *cluster) { c.work.Must(c.t, append([]string{pluginName, "cleanup"}, c.work.SSH()...)...) }}
 	status := state{name: "status", readOnly: true}
 	hangs := state{name: "status-hangs", readOnly: true, cause: signalEtcd("-STOP"), end: signalEtcd("-CONT")}
-	afterRun := state{name: "status-after-run", readOnly: true, restore: true, cause: func(c *cluster) { c.work.Must(c.t, pluginName, "run", "snap.db", "--yes") }}
+	afterRun := state{name: "status-after-run", readOnly: true, restore: true, cause: func(c *cluster) { c.work.Must(c.t, pluginName, "restore", "snap.db", "--yes") }}
 	off := state{
 		name: "status-off", readOnly: true,
 		cause: func(c *cluster) { c.nodes[2].PowerOff(c.t) }, end: func(c *cluster) { c.nodes[2].PowerOn(c.t) },
@@ -69,8 +69,8 @@ func rows(nodes int, largeBytes int64) []row {
 		{off, "ssh", overSSH("status")},
 		{off, "pods", throughPods("status")},
 		{gone, "pods", throughPods("status")},
-		{healthy, "ssh", overSSH("status", "run snap.db --yes")},
-		{healthy, "pods", throughPods("status", "run snap.db --yes")},
+		{healthy, "ssh", overSSH("status", "restore snap.db --yes")},
+		{healthy, "pods", throughPods("status", "restore snap.db --yes")},
 		{healthy, "script", script("rewind")},
 		{afterRun, "pods", throughPods("status")},
 		{quorum500, "ssh", overSSH(fromSurvivor)},
@@ -78,9 +78,9 @@ func rows(nodes int, largeBytes int64) []row {
 		{quorum500, "link", overLink(fromSurvivor)},
 		{data500, "ssh", overSSH(fromBackup)},
 		{data500, "script", script("restore")},
-		{large, "ssh", overSSH("status", "run snap.db --yes")},
+		{large, "ssh", overSSH("status", "restore snap.db --yes")},
 		{large, "script", script("rewind")},
-		{large, "pods", throughPods("status", "run snap.db --yes")},
+		{large, "pods", throughPods("status", "restore snap.db --yes")},
 	}
 }
 

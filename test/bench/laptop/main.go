@@ -97,7 +97,7 @@ func (b *bench) restore(snapshot string) cost {
 		must(b.t, os.RemoveAll(filepath.Join(m.Disk, "var/lib/etcd-restore/uploads")))
 		machinetest.Output(b.t, m.Etcdctl("put", "later", "x"))
 	}
-	c := b.run("run", snapshot, "--yes")
+	c := b.run("restore", snapshot, "--yes")
 	for _, m := range b.machines {
 		if len(machinetest.Output(b.t, m.Etcdctl("get", "later"))) > 0 {
 			b.t.Fatalf("%s still has its old data", m.Name)

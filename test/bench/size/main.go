@@ -62,7 +62,7 @@ func profileRun(t etcdtest.T, plugin string, workers int) {
 	c.Change()
 	c.Node.Shell(t, "rm /root/s.db; sync")
 	t.Logf("restoring")
-	args := strings.Fields(c.Expand(large.Plugin + " run s.db --yes --progress plain SSH"))
+	args := strings.Fields(c.Expand(large.Plugin + " restore s.db --yes --progress plain SSH"))
 	r := c.Work.Must(t, timeline.Command(args...)...)
 	fmt.Printf("%s\nrun: %s exit@%.1f; estimate: %s\n", r.Stdout, timeline.Phases(r.Stdout), r.Took.Seconds(), timeline.Estimate(r.Stdout))
 }
@@ -100,7 +100,7 @@ func (b *benchmark) run() {
 		b.each(line + key)
 	}
 
-	b.each("run s.db --yes SSH", "report SSH", "rollback RUN --to-old-data --yes SSH", "prune --yes SSH", "cleanup SSH")
+	b.each("restore s.db --yes SSH", "report SSH", "rollback RUN --to-old-data --yes SSH", "prune --yes SSH", "cleanup SSH")
 	if rebuild := "rebuild s.db --pki pki --assert-destroyed cp1 --ignore-preflight-errors=all --yes SSH"; b.only.MatchString(rebuild) {
 		b.Node.InstallAnew(b.t)
 		b.print(rebuild)

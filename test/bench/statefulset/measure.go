@@ -84,5 +84,5 @@ func (b *bench) longestPause(restored <-chan struct{}) (longest time.Duration) {
 }
 
 func (b *bench) restoreWithPlugin() {
-	b.work.Must(b.t, plugin, "run", snapshot, "--yes", "--statefulset", b.Target(), "--image", etcdset.ReleaseImage)
+	b.work.Must(b.t, plugin, "restore", snapshot, "--yes", "--statefulset", b.Target(), "--image", etcdset.ReleaseImage)
 }

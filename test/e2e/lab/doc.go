@@ -4,7 +4,7 @@
 //	l := lab.Up(t, lab.Options{})
 //	node := l.Node(1)
 //	node.Snapshot(t, "/root/snap.db")
-//	result := node.Run(t, "kubectl-etcd_restore", "node", "run", "/root/snap.db", "--yes")
+//	result := node.Run(t, "kubectl-etcd_restore", "node", "restore", "/root/snap.db", "--yes")
 //
 // Up replaces a cluster that an earlier test has left, for example because it was killed. The cluster is
 // deleted at the end of the test, unless E2E_KEEP=1 is set. If the test fails, the logs of the nodes are

@@ -44,7 +44,7 @@ func (s *scene) change(t *testing.T) {
 func (s *scene) restored(t *testing.T) {
 	if s.run == "" {
 		s.put(t, "replaced")
-		s.must(t, "run etcd.db --yes")
+		s.must(t, "restore etcd.db --yes")
 	}
 }
 
@@ -91,8 +91,8 @@ func (s *scene) commands() []command {
 		{"save on a node", "save cp1:/root/saved.db", "Snapshot saved", nil, exported},
 		{"plan", "plan etcd.db", "Restore of ", nil, nil},
 		{"ready", "ready saved.db --accept store,machines,upgrade", "yes. Data loss:", saveNow, saved},
-		{"run", "run etcd.db --yes", "Restored: ", s.change, s.serves(new("old"))},
-		{"run from a node", "run cp1:/root/etcd.db --yes", "Restored: ", s.change, s.serves(new("old"))},
+		{"restore", "restore etcd.db --yes", "Restored: ", s.change, s.serves(new("old"))},
+		{"restore from a node", "restore cp1:/root/etcd.db --yes", "Restored: ", s.change, s.serves(new("old"))},
 		{"check", "check RUN --wait 1m", "checks passed", s.restored, nil},
 		{"report", "report", "| complete |", s.restored, nil},
 		{"resume", "resume RUN", "Restored: ", s.restored, nil},
@@ -114,7 +114,7 @@ func TestLink(t *testing.T) {
 		t.Error("each case of linktest.OnHosts needs one command")
 	}
 	turn := sample.InTurn(t, slices.Sorted(maps.Keys(linktest.OnHosts())))
-	commands := slices.DeleteFunc(s.commands(), func(c command) bool { return c.name != "run" && !slices.Contains(turn, c.name) }) // ci.txt names run
+	commands := slices.DeleteFunc(s.commands(), func(c command) bool { return c.name != "restore" && !slices.Contains(turn, c.name) }) // ci.txt names restore
 	t.Run("lost answer to cleanup", s.testLostCleanup)
 	t.Run("short", func(t *testing.T) {
 		for _, c := range commands {

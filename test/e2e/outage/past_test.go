@@ -24,7 +24,7 @@ var (
 	neverRestored = &pastKind{"never restored", func(*world, *machine) {}}
 
 	restoredByUs = &pastKind{"once restored by run", func(w *world, _ *machine) {
-		w.goBack(func() { w.mustEnter(fmt.Sprintf("run %s --yes", oldSnapshot)) })
+		w.goBack(func() { w.mustEnter(fmt.Sprintf("restore %s --yes", oldSnapshot)) })
 	}}
 
 	restoredByHand = &pastKind{"once restored by hand", func(w *world, _ *machine) {

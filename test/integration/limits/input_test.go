@@ -106,7 +106,7 @@ func TestPlansAboveTheLimit(t *testing.T) {
 	kit.Must(t, os.WriteFile(plan, []byte(`{"apiVersion":`), 0o600), os.Truncate(plan, int64(bounded.File)+1))
 
 	r := refusal{limit: bounded.File, code: 2}
-	for _, line := range []string{"kubectl restore plan.json --server https://127.0.0.1:1", "kubectl node run plan.json --state-dir runs"} {
+	for _, line := range []string{"kubectl restore plan.json --server https://127.0.0.1:1", "kubectl node restore plan.json --state-dir runs"} {
 		r.check(t, dir, line, "plan.json", r.reason())
 	}
 }

@@ -19,22 +19,22 @@ type Cases map[string]Case
 func OnHosts() Cases {
 	type r = map[string]string
 	return Cases{
-		"status":          {"status", r{"Status": "status", "Machine": "role --machine", "Facts": "check --facts.*"}},
-		"save":            {"save", r{"Save": "save .*", "Drop": "drop", "Compare": "snapshot compare", "Hold": "sweep --hold"}},
-		"save on a node":  {"save", r{"Export": "snapshot export"}},
-		"plan":            {"plan", r{"Plan": "plan .*", "Has": "snapshot has"}},
-		"ready":           {"ready", r{"Role": "role"}},
-		"run":             {"restore", r{"Start": "leave .*", "Follow": "follow.*", "Tell": "tell go", "SweepExceptProgram": "sweep --keep-program"}},
-		"run from a node": {"restore", r{"Describe": "snapshot describe", "Decide": "snapshot decide", "Import": "snapshot import"}},
-		"check":           {"check", nil},
-		"report":          {"report", r{"Runs": "runs", "Journal": "runs --"}},
-		"resume":          {"resume", nil},
-		"rollback":        {"rollback", nil},
-		"rejoin":          {"rejoin", r{"PlanRejoin": "rejoin .*", "ListenAsPeer": "peer-port", "ReachPeer": "peer-port --"}},
-		"recover":         {"recover", r{"StopEtcd": "switch.*"}},
-		"fix-paths":       {"fix-paths", r{"FixPaths": "fix-paths.*"}},
-		"prune":           {"prune", r{"Prune": "prune --yes.*"}},
-		"cleanup":         {"cleanup", r{"CheckSweep": "sweep --check", "SweepAgents": "agent-pod sweep", "Sweep": "sweep"}},
+		"status":              {"status", r{"Status": "status", "Machine": "role --machine", "Facts": "check --facts.*"}},
+		"save":                {"save", r{"Save": "save .*", "Drop": "drop", "Compare": "snapshot compare", "Hold": "sweep --hold"}},
+		"save on a node":      {"save", r{"Export": "snapshot export"}},
+		"plan":                {"plan", r{"Plan": "plan .*", "Has": "snapshot has"}},
+		"ready":               {"ready", r{"Role": "role"}},
+		"restore":             {"restore", r{"Start": "leave .*", "Follow": "follow.*", "Tell": "tell go", "SweepExceptProgram": "sweep --keep-program"}},
+		"restore from a node": {"restore", r{"Describe": "snapshot describe", "Decide": "snapshot decide", "Import": "snapshot import"}},
+		"check":               {"check", nil},
+		"report":              {"report", r{"Runs": "runs", "Journal": "runs --"}},
+		"resume":              {"resume", nil},
+		"rollback":            {"rollback", nil},
+		"rejoin":              {"rejoin", r{"PlanRejoin": "rejoin .*", "ListenAsPeer": "peer-port", "ReachPeer": "peer-port --"}},
+		"recover":             {"recover", r{"StopEtcd": "switch.*"}},
+		"fix-paths":           {"fix-paths", r{"FixPaths": "fix-paths.*"}},
+		"prune":               {"prune", r{"Prune": "prune --yes.*"}},
+		"cleanup":             {"cleanup", r{"CheckSweep": "sweep --check", "SweepAgents": "agent-pod sweep", "Sweep": "sweep"}},
 	}
 }
 
@@ -42,15 +42,15 @@ func OnHosts() Cases {
 func InKubernetes() Cases {
 	type r = map[string]string
 	return Cases{
-		"run in a StatefulSet":    {"restore", r{"Volume": "volume describe", "ChangeVolume": "volume place"}},
-		"rejoin in a StatefulSet": {"rejoin", r{"ReportRejoin": "volume report"}},
-		"run":                     {"restore", r{"Start": "agent-pod leave .*", "Objects": "snapshot objects.*"}},
-		"cleanup":                 {"cleanup", r{"Sweep": "sweep"}},
-		"archive install":         {"archive install", r{"InstallArchiver": "archiver.*"}},
-		"archive keep-pki":        {"archive keep-pki", r{"PKI": "pki"}},
-		"archive status":          {"archive status", nil},
-		"archive remove":          {"archive remove", r{"RemoveArchiver": "archiver --remove"}},
-		"rebuild":                 {"rebuild", r{"PlanRebuild": "rebuild .*", "PlanJoin": "join.*"}},
+		"restore in a StatefulSet": {"restore", r{"Volume": "volume describe", "ChangeVolume": "volume place"}},
+		"rejoin in a StatefulSet":  {"rejoin", r{"ReportRejoin": "volume report"}},
+		"restore":                  {"restore", r{"Start": "agent-pod leave .*", "Objects": "snapshot objects.*"}},
+		"cleanup":                  {"cleanup", r{"Sweep": "sweep"}},
+		"archive install":          {"archive install", r{"InstallArchiver": "archiver.*"}},
+		"archive keep-pki":         {"archive keep-pki", r{"PKI": "pki"}},
+		"archive status":           {"archive status", nil},
+		"archive remove":           {"archive remove", r{"RemoveArchiver": "archiver --remove"}},
+		"rebuild":                  {"rebuild", r{"PlanRebuild": "rebuild .*", "PlanJoin": "join.*"}},
 	}
 }
 

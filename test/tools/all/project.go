@@ -125,7 +125,7 @@ func e2eParts() []part {
 		{name: "e2e-layouts", names: []string{"TestLayoutsStacked", "TestLayoutsEtcdHosts", "TestLayoutsUnits", "TestLayoutsPlain"}},
 		{name: "e2e-installers", names: []string{"TestInstallers", "TestMinikube"}},
 		{name: "e2e-undo", names: []string{"TestUndoAnything", "TestUndoCases", "TestRoles"}},
-		{name: "e2e-released", names: []string{"TestReleased", "TestUpgradedArchivers", "TestReleasedReadsThinned"}},
+		{name: "e2e-released", names: []string{"TestReleased", "TestUpgradedArchivers"}},
 		{
 			name: "e2e", each: true, names: []string{"TestDowngrade", "TestDowngradeFails", "TestInhabitedDowngrade"},
 			before: " && KUBERNETES=1.36 test/lab/lab build --inhabited",

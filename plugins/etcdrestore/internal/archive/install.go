@@ -171,7 +171,6 @@ func (o *ArchiveInstallOptions) addOwnFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.DryRun, "dry-run", "none", "client: only list the objects; with -o yaml, print them")
 	fs.Lookup("dry-run").NoOptDefVal = "client"
 	fs.DurationVar(&o.Timeout, "install-timeout", 5*time.Minute, "how long to wait for the first snapshot; 0 does not wait")
-	command.OldName(fs, "timeout", "install-timeout")
 }
 
 // Validate reports invalid and conflicting flags.

@@ -4,7 +4,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 )
 
 // AddSettings adds the flags of a command for the settings of a run. They set the fields of options.
@@ -15,13 +14,6 @@ func AddSettings(fs *pflag.FlagSet, c settings.Command, options any) {
 		usual := fs.Lookup("default-grace-period")
 		usual.Hidden = true
 		grace.Value = resetting{grace.Value, usual.Value}
-	}
-
-	for _, name := range []string{"watch-timeout", "serve-timeout"} { // --timeout of run was the first of these
-		if fs.Lookup(name) != nil {
-			command.OldName(fs, "timeout", name)
-			return
-		}
 	}
 }
 

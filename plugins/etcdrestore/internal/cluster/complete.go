@@ -30,7 +30,6 @@ func registerNodes(o *cli.ClusterOptions, cmd *cobra.Command) error {
 	for flag, complete := range map[string]cli.Completer{
 		"exclude-node":     completeNodes(o),
 		"node":             completeNodes(o),
-		"from":             completeNodes(o),
 		"assert-destroyed": completeMembers(o, func(p topology.EtcdPod) string { return p.Member }),
 		"members": cli.CompleteList(completeMembers(o, func(p topology.EtcdPod) string {
 			if p.PeerURL == "" {

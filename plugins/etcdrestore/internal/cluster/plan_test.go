@@ -76,7 +76,7 @@ func TestPlanOfNodesThatAreAlike(t *testing.T) {
 		Checks:    map[string]*preflight.Report{"cp1": checks, "cp2": checks, "cp3": checks},
 		Estimates: clusterrestore.Estimates{DowntimeSeconds: 20},
 	}
-	r := clusterPlanReport{plan: plan, next: "kubectl etcd-restore run snap.db"}
+	r := clusterPlanReport{plan: plan, next: "kubectl etcd-restore restore snap.db"}
 	got := r.Words()
 	kit.Fits(t, got)
 	for _, want := range []string{
@@ -87,7 +87,7 @@ func TestPlanOfNodesThatAreAlike(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, got)
 		}
 	}
-	if !strings.HasSuffix(got, "\nnext:\n  kubectl etcd-restore run snap.db\n") {
+	if !strings.HasSuffix(got, "\nnext:\n  kubectl etcd-restore restore snap.db\n") {
 		t.Errorf("it ends with\n%s", got)
 	}
 	r.loss = &objectLoss{RestoreSummary: kubediff.RestoreSummary{With: "etcd on cp1", Namespaces: []string{"shop", "web"}}}
@@ -120,7 +120,7 @@ func TestPlanIsRunAsPlanned(t *testing.T) {
 func TestPlanAfterUpgrade(t *testing.T) {
 	t.Parallel()
 	warning := preflight.Result{Check: "KubernetesVersion", Severity: preflight.Warning, Hint: "add this flag: --downgrade"}
-	r := clusterPlanReport{next: "run snap.db", back: "plan snap.db --downgrade", upgraded: true, plan: &clusterrestore.Plan{
+	r := clusterPlanReport{next: "restore snap.db", back: "plan snap.db --downgrade", upgraded: true, plan: &clusterrestore.Plan{
 		Decision: noderestore.Decision{Snapshot: noderestore.Snapshot{Kubernetes: "v1.36.3"}},
 		Checks:   map[string]*preflight.Report{"cp1": {Results: []preflight.Result{warning}}},
 	}}

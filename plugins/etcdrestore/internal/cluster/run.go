@@ -67,7 +67,6 @@ only warnings.`,
 		},
 	}
 
-	command.FormerName(cmd, "run")
 	o.AddFlags(cmd.Flags())
 	command.Section(cmd, "Connection to the nodes", "ssh", "ssh-config", "ssh-sudo", "local", "helper-image", "node-program")
 	command.Section(cmd, "etcd in a StatefulSet", "statefulset", "image", "client-secret")

@@ -100,13 +100,11 @@ func (o *SaveOptions) AddFlags(fs *pflag.FlagSet) {
 	o.StatefulSet.AddFlags(fs)
 	fs.BoolVar(&o.Force, "force", false, "replace FILE if it exists, unless it is a later snapshot of this cluster; the new one is then saved as FILE.rejected")
 	fs.StringVar(&o.From, "node", "", "save the data of this `NODE` instead of the best one; NODE:/PATH is a data directory or a snapshot there")
-	command.OldName(fs, "from", "node")
 	fs.StringVar(&o.Tail, "tail", "", "without a quorum: `MODE` for the end of the WAL, include (keep all entries) or committed (keep only entries that are known to be committed)")
 	fs.StringVar(&o.Base, "base", "", "without a quorum: your newest `SNAPSHOT`, to replace or complete a damaged database")
 	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "without a quorum: accept a damaged WAL, up to the damaged entry")
 	fs.BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "without a quorum: accept a database that cannot be repaired completely")
 	fs.DurationVar(&o.Timeout, "node-timeout", fleet.Timeout, "how long to wait for a node to report its state")
-	command.OldName(fs, "timeout", "node-timeout")
 }
 
 // Validate reports invalid and conflicting flags.

@@ -75,7 +75,6 @@ func (o *StatusOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ChoiceOptions.AddFlags(fs)
 	fs.BoolVar(&o.Watch, "watch", false, "refresh every two seconds, until Ctrl-C")
 	fs.DurationVar(&o.Timeout, "node-timeout", fleet.Timeout, "how long to wait for a node to answer")
-	command.OldName(fs, "timeout", "node-timeout")
 }
 
 // Validate reports invalid and conflicting flags.

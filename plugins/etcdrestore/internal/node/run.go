@@ -50,7 +50,6 @@ step is recorded on disk before it starts. After a crash, use "node resume" or
 		},
 	}
 
-	command.FormerName(cmd, "run")
 	o.AddFlags(cmd.Flags())
 	command.Must(o.registerCompletion(cmd))
 	return cmd

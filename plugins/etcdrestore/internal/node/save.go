@@ -109,7 +109,6 @@ type NodeSaveOptions struct {
 func (o *NodeSaveOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&o.Force, "force", false, "replace FILE if it exists, unless it is a later snapshot of this cluster; the new one is then saved as FILE.rejected")
 	fs.StringVar(&o.From, "source", "", "`SOURCE` of the snapshot: live or data-dir (default: live if the member answers)")
-	command.OldName(fs, "from", "source")
 	fs.StringVar(&o.Tail, "tail", "", "with data-dir: `MODE` for the end of the WAL, include (keep all entries) or committed (keep only entries that are known to be committed)")
 	fs.StringVar(&o.Base, "base", "", "with data-dir: your newest `SNAPSHOT`, to replace or complete a damaged database")
 	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "with data-dir: accept a damaged WAL, up to the damaged entry")
@@ -125,7 +124,6 @@ func sources() []string { return []string{nodeapi.FromLive, nodeapi.FromDataDir}
 func (o *NodeSaveOptions) registerCompletion(cmd *cobra.Command) error {
 	return errors.Join(
 		cmd.RegisterFlagCompletionFunc("source", cobra.FixedCompletions(sources(), cobra.ShellCompDirectiveNoFileComp)),
-		cmd.RegisterFlagCompletionFunc("from", cobra.FixedCompletions(sources(), cobra.ShellCompDirectiveNoFileComp)),
 		cmd.RegisterFlagCompletionFunc("tail", cobra.FixedCompletions(cli.Tails(), cobra.ShellCompDirectiveNoFileComp)),
 	)
 }
