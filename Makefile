@@ -91,9 +91,6 @@ test: ## Run the short tests, some with a real etcd, in a few minutes
 compile-tests: # for .ci/run, whose ordinary user cannot keep what it compiles
 	go list -export -test ./test/tools/tally $(PACKAGES) >/dev/null
 
-.PHONY: quick
-quick: test ## The same as make test
-
 .PHONY: test-long
 test-long: servers ## Also run the long tests, with all versions of etcd, S3 and Azure, and larger samples
 	$(GOTEST) -p $(ATONCE) -vet=off -timeout 1h $(TESTFLAGS) $(PACKAGES)
@@ -167,16 +164,6 @@ LABFLAGS = --inhabited
 needs-lab: needs-root
 	test/lab/lab build $(LABFLAGS)
 
-SALVAGE_ROUNDS ?= 20
-
-.PHONY: test-salvage
-test-salvage: servers ## Kill a cluster of each version SALVAGE_ROUNDS times (default 20) and salvage it
-	TEST_FULL=1 SALVAGE_ROUNDS=$(SALVAGE_ROUNDS) go test -count=1 -timeout 90m $(TESTFLAGS) ./test/integration/salvage
-
-.PHONY: test-archive
-test-archive: servers ## Lose an archived cluster twenty times, its store for ten minutes, and simulate a million steps
-	TEST_FULL=1 go test -count=1 -timeout 45m -v $(TESTFLAGS) -run '^(TestAllIsLost|TestLongOutage|TestSimulation)$$' ./pkg/backup/archiver
-
 ROUNDS ?= 20
 
 .PHONY: test-busy
@@ -222,8 +209,13 @@ errcheck:
 	$(LINT) errcheck $(ALLTAGS) -exclude test/tools/lint/errcheck.txt ./...
 unparam:
 	$(LINT) unparam -tests ./...
+
+# Only a program keeps code of the product alive, and only a test keeps code below test/ alive. The programs reach the
+# functions in pkg/README.md, and deadcode takes the exported methods of their types as reached.
+GENERATORS := ./test/tools/manual ./test/tools/schemas ./test/compat
 deadcode: # the program exits with 0 if it finds something
-	@found=$$($(LINT) deadcode -test $(ALLTAGS) ./...) && { test -z "$$found" || { echo "$$found"; exit 1; }; }
+	@found=$$($(LINT) deadcode -filter '/etcd-restore/(cmd|pkg|plugins)/' $(ALLTAGS) ./cmd/... $(GENERATORS) && \
+		$(LINT) deadcode -test $(ALLTAGS) ./...) && { test -z "$$found" || { echo "$$found"; exit 1; }; }
 
 .PHONY: compiled
 compiled: ## Name the libraries of the product that a module below test/ has in another version, so that Go compiles them twice

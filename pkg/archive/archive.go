@@ -31,10 +31,10 @@ type Archive struct {
 	Sure   bool   // return the newest state even if nearly all keys are missing from it
 	Cache  string // directory that keeps the downloaded snapshots and segments, encrypted only if the archive is; "": none
 
-	damaged map[string]bool  // damaged snapshots and changes; nil before Survey
+	damaged map[string]bool  // damaged snapshots and changes; nil before Overview
 	failed  map[string]error // why Recall could not read objects, by path; nil before its first failure
 	deleted []*Folder        // by Delete
-	large   bool             // Survey treats the archive as a large one; for tests
+	large   bool             // Overview treats the archive as a large one; for tests
 	old     bool             // Overview treats it as an old one; for tests
 }
 

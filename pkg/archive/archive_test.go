@@ -95,7 +95,7 @@ func TestLeasesAreGranted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(t.Context(), path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -552,7 +552,7 @@ func TestSameBytes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s, err := snapshot.Open(path)
+		s, err := snapshot.OpenContext(t.Context(), path)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -42,3 +42,8 @@ const (
 	CheckDistance     = checkDistance
 	RecentLimit       = recentLimit
 )
+
+// Survey is Overview after everything was listed.
+func (a *Archive) Survey(ctx context.Context) (lines []*Line, damaged []error, err error) {
+	return a.lister().withEmptied().survey(ctx, lister.all)
+}

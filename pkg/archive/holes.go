@@ -51,7 +51,7 @@ func (l *Line) followsLost(f *Folder) bool {
 }
 
 // Gaps returns the revisions between the ends of the timeline that no snapshot leads to, except for those that prune
-// has deleted. It needs a Line from Survey.
+// has deleted. It needs a Line from Overview.
 func (l *Line) Gaps() (gaps []Gap) {
 	bases := slices.SortedFunc(slices.Values(l.Bases), func(a, b *Folder) int { return cmp.Compare(a.begin(), b.begin()) })
 	at := l.Bases[0].Revision - 1
@@ -70,7 +70,7 @@ func (l *Line) Gaps() (gaps []Gap) {
 
 // LostPeriods returns the beginning and the end of each period that was archived, but whose changes are missing or
 // damaged. No time between them can be restored. A later snapshot may still contain the revisions, but not their
-// times. It needs a Line from Survey.
+// times. It needs a Line from Overview.
 func (l *Line) LostPeriods() (periods [][2]time.Time) {
 	reaches := make([]int64, len(l.Bases))
 	ends := make([]time.Time, len(l.Bases))

@@ -364,7 +364,7 @@ func (l *life) repair() {
 	if p := l.either(); p.versioned {
 		l.logf("repair %s", p.name)
 		l.mayKill(p, func() {
-			_, err := l.reader(p).Repair(l.t.Context(), false)
+			_, err := l.reader(p).Repair(l.t.Context(), false, nil)
 			l.allow(err)
 		})
 	}

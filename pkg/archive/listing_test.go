@@ -152,7 +152,7 @@ func TestCostOfAge(t *testing.T) {
 					kit.Must(t, store.Delete(t.Context(), name))
 				}
 			} else if state == "repaired" {
-				_, err := d.open(t, store).Repair(t.Context(), false)
+				_, err := d.open(t, store).Repair(t.Context(), false, nil)
 				kit.Must(t, err)
 			}
 		}

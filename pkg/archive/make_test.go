@@ -133,7 +133,7 @@ func (h *history) tryStore(path string, revision, compacted int64) (folder strin
 	}
 	defer packed.Close()
 	b := archive.Base{Line: h.line, Continues: h.after, Proven: h.begun, Name: archive.NewBase(revision, h.at(revision)), Taken: h.at(revision), Compacted: compacted, HashKV: hash(h.t, path)}
-	s, err := snapshot.Open(path)
+	s, err := snapshot.OpenContext(context.Background(), path)
 	if err != nil {
 		h.t.Fatal(err)
 	}
@@ -229,7 +229,7 @@ func write(t *testing.T, recall func(context.Context, archive.Moment, archive.Pr
 // live returns the keys and values that a server with this database would have, as text.
 func live(t *testing.T, path string) string {
 	t.Helper()
-	s, err := snapshot.Open(path)
+	s, err := snapshot.OpenContext(t.Context(), path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -251,7 +251,7 @@ func live(t *testing.T, path string) string {
 
 func hash(t *testing.T, path string) uint32 {
 	t.Helper()
-	s, err := snapshot.Open(path)
+	s, err := snapshot.OpenContext(t.Context(), path)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,16 @@ import (
 	"slices"
 )
 
-// Overview is Survey in a time that hardly grows with the archive. It lists all segments of the newest days. Of
+// Overview returns the same as Lines, but only with snapshots and changes that were not damaged in the store, so that
+// every moment between the ends and outside the gaps can be restored. damaged has an error for each object that was
+// left out.
+//
+// It reads a small archive completely. Of a large one, it reads all descriptions of snapshots, and the objects that were
+// written again, as far as the times in the store show: archivers store a snapshot before its description, and changes
+// in order. It also reads the last changes after each snapshot. If some changes are damaged, it reads all others after
+// that snapshot, too. Without the key, it checks everything except the seals.
+//
+// Its time hardly grows with the archive. It lists all segments of the newest days. Of
 // older days it only lists the last ones, which show whether the day leads to the next: see [Folder.Partial].
 func (a *Archive) Overview(ctx context.Context) (lines []*Line, damaged []error, err error) {
 	return a.lister().survey(ctx, lister.recent)

@@ -8,7 +8,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
@@ -195,14 +194,9 @@ func (a *Archive) remove(ctx context.Context, f *Folder, onlySegments bool, p Pr
 	})
 }
 
-// RecordPruned records the bases that are outdated since a time and that only exist as earlier versions, because they
+// RecordOutdated records the bases that are outdated under a policy and that only exist as earlier versions, because they
 // were deleted without a record: without the key, without the permission to write, or by an earlier program. Readers
 // would report them as lost. It returns an error if such bases remain. Call it after Delete.
-func (a *Archive) RecordPruned(ctx context.Context, since time.Time) error {
-	return a.RecordOutdated(ctx, Policy{Since: since})
-}
-
-// RecordOutdated is RecordPruned for a policy.
 func (a *Archive) RecordOutdated(ctx context.Context, p Policy) error {
 	store, is := a.Bucket.(bucket.Versioned)
 	if !is {

@@ -68,7 +68,7 @@ func (d *days) checkKept(t *testing.T, store *memory, since time.Time) {
 	if found := findings(t, a); found != nil || len(a.Lost()) > 0 {
 		t.Errorf("verify finds %v, and reads earlier versions of %q", found, a.Lost())
 	}
-	if names, err := d.open(t, store).Repair(t.Context(), true); err != nil || len(names) > 0 {
+	if names, err := d.open(t, store).Repair(t.Context(), true, nil); err != nil || len(names) > 0 {
 		t.Errorf("repair would bring back %q, %v", names, err)
 	}
 	first, _, _, _ := lines[0].Ends()
@@ -210,7 +210,7 @@ func TestLossInThinnedArchive(t *testing.T) {
 				kit.Must(t, versioned.Delete(t.Context(), name))
 			}
 			kit.Must(t, d.prune(t, versioned, d.policy()))
-			if names, err := d.open(t, versioned).Repair(t.Context(), false); err != nil || len(names) != n {
+			if names, err := d.open(t, versioned).Repair(t.Context(), false, nil); err != nil || len(names) != n {
 				t.Errorf("repair brings back %q of %d objects, %v", names, n, err)
 			}
 			d.checkKept(t, versioned, d.policy().Since)
@@ -272,14 +272,14 @@ func TestRepairInterrupted(t *testing.T) {
 	for n := range all {
 		store := d.store.clone()
 		store.changes = n + 1
-		if _, err := d.open(t, store).Repair(t.Context(), false); !errors.Is(err, errInterrupted) {
+		if _, err := d.open(t, store).Repair(t.Context(), false, nil); !errors.Is(err, errInterrupted) {
 			t.Fatal(n, err)
 		}
 		store.changes = 0
 		if got, err := rebuilt(t, d.open(t, store)); err != nil || got != slices.Max(slices.Collect(maps.Keys(d.times))) {
 			t.Errorf("after %d objects: revision %d, %v", n, got, err)
 		}
-		if rest, err := d.open(t, store).Repair(t.Context(), false); err != nil || len(rest) != len(all)-n || !slices.Equal(store.names(), all) {
+		if rest, err := d.open(t, store).Repair(t.Context(), false, nil); err != nil || len(rest) != len(all)-n || !slices.Equal(store.names(), all) {
 			t.Errorf("after %d of %d objects, it brings back %d: %v", n, len(all), len(rest), err)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// UndoPrune is RepairWith, but also brings back the objects that prune has deleted, as far as the store has their
+// UndoPrune is Repair, but also brings back the objects that prune has deleted, as far as the store has their
 // versions. It takes their records back, so that the next prune applies its policy to them.
 func (a *Archive) UndoPrune(ctx context.Context, dry bool, p Progress) (names []string, err error) {
 	r := &repair{Archive: a, progress: orSilent(p), pruned: true}

@@ -18,12 +18,8 @@ import (
 // returns the names of these objects. With dry, it only finds them. It returns bucket.ErrNoVersions if the store
 // keeps no versions, or does not return them to this user. If the key turns out to be missing or wrong after
 // soft-deleted objects were undeleted, it returns the names together with the error.
-func (a *Archive) Repair(ctx context.Context, dry bool) (names []string, err error) {
-	return a.RepairWith(ctx, dry, nil)
-}
-
-// RepairWith is Repair with progress. After an interruption, another call brings back the remaining objects.
-func (a *Archive) RepairWith(ctx context.Context, dry bool, p Progress) (names []string, err error) {
+// After an interruption, another call brings back the remaining objects.
+func (a *Archive) Repair(ctx context.Context, dry bool, p Progress) (names []string, err error) {
 	return (&repair{Archive: a, progress: orSilent(p)}).run(ctx, dry)
 }
 

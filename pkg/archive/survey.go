@@ -12,13 +12,13 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 )
 
-// Survey reads all objects of an archive that has at most this many segments and bytes.
+// Overview reads all objects of an archive that has at most this many segments and bytes.
 const (
 	fewSegments = 1000
 	fewBytes    = 16 << 20 // also the size above which a restore keeps its snapshot in a file, and not in memory
 )
 
-// If more objects than these were written again, the archive was copied or repaired. Survey then reads a
+// If more objects than these were written again, the archive was copied or repaired. Overview then reads a
 // sample of the segments of each folder, and no snapshots of partial folders.
 const (
 	fewRewritten = 3
@@ -31,18 +31,6 @@ func sampleOf[T any](all []T) (some []T) {
 		some = append(some, all[i])
 	}
 	return some
-}
-
-// Survey returns the same as Lines, but only with snapshots and changes that were not damaged in the store, so that
-// every moment between the ends and outside the gaps can be restored. damaged has an error for each object that was
-// left out.
-//
-// It reads a small archive completely. Of a large one, it reads all descriptions of snapshots, and the objects that were
-// written again, as far as the times in the store show: archivers store a snapshot before its description, and changes
-// in order. It also reads the last changes after each snapshot. If some changes are damaged, it reads all others after
-// that snapshot, too. Without the key, it checks everything except the seals.
-func (a *Archive) Survey(ctx context.Context) (lines []*Line, damaged []error, err error) {
-	return a.lister().withEmptied().survey(ctx, lister.all)
 }
 
 func (s lister) survey(ctx context.Context, fill filler) (lines []*Line, damaged []error, err error) {
@@ -69,7 +57,7 @@ func (s lister) survey(ctx context.Context, fill filler) (lines []*Line, damaged
 	return lines, damaged, nil
 }
 
-// surveyAt is Survey for the folders that a moment needs. If a snapshot is damaged, it needs the ones before it.
+// surveyAt is Overview for the folders that a moment needs. If a snapshot is damaged, it needs the ones before it.
 func (a *Archive) surveyAt(ctx context.Context, m Moment) ([]*Line, error) {
 	lines, err := a.LinesAt(ctx, m)
 	for known := -1; err == nil && len(a.damaged) > known; {
@@ -201,7 +189,7 @@ func blamed(b Base) string {
 	return snapshotName
 }
 
-// Unread returns how many snapshots and segments of the timeline Survey has not read. It only knows that they exist,
+// Unread returns how many snapshots and segments of the timeline Overview has not read. It only knows that they exist,
 // and that the times in the store do not show a change.
 func (l *Line) Unread() (n int) {
 	for _, f := range slices.Concat(l.Bases, l.Unfinished) {

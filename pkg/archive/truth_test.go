@@ -273,14 +273,14 @@ func (o *original) check(t *testing.T, l loss, random *rand.Rand) {
 	if slices.Sort(reported); l.prune != "after" && !unclear && !slices.Equal(reported, harmed) {
 		t.Errorf("status reports the loss of %q, and not of %q", reported, harmed)
 	}
-	_, err = open(o.key, true).Repair(t.Context(), false)
+	_, err = open(o.key, true).Repair(t.Context(), false, nil)
 	kit.Must(t, err)
 	lines, damaged, err := open(o.key, false).Survey(t.Context())
 	if err != nil || len(damaged) > 0 && l.prune != "after" {
 		t.Fatalf("after the repair: %v, %v", damaged, err)
 	}
 	compare("after the repair", offers(lines), o.derivable(before))
-	if again, err := open(o.key, true).Repair(t.Context(), true); err != nil || len(again) > 0 {
+	if again, err := open(o.key, true).Repair(t.Context(), true, nil); err != nil || len(again) > 0 {
 		t.Errorf("after the repair: %q, %v", again, err)
 	}
 }
@@ -344,7 +344,7 @@ func TestPruneWithoutKey(t *testing.T) {
 	for _, key := range []archive.Key{{}, o.key} {
 		a := &archive.Archive{Bucket: o.store, Key: key}
 		prune(t, a, o.since)
-		err := a.RecordPruned(t.Context(), o.since)
+		err := a.RecordOutdated(t.Context(), archive.Policy{Since: o.since})
 		reader := &archive.Archive{Bucket: o.store, Key: o.key}
 		reader.UseVersions()
 		_, listErr := reader.Lines(t.Context())

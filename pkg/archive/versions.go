@@ -313,7 +313,7 @@ func (h *folderVersions) entry(same []bucket.Version) (bucket.Entry, bool) {
 		chosen = pick(kept, id)
 	}
 
-	if _, _, is := ParsePiece(path.Base(chosen.Name)); is { // Survey needs the order in which the archiver has stored them
+	if _, _, is := ParsePiece(path.Base(chosen.Name)); is { // Overview needs the order in which the archiver has stored them
 		for _, older := range same {
 			if sameContent(older, chosen) {
 				chosen.Written = older.Written

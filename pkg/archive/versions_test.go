@@ -136,9 +136,9 @@ func TestVersions(t *testing.T) {
 				if len(a.Lost()) == 0 {
 					t.Error("it does not say that objects were lost")
 				}
-				found, err := k.reader().Repair(t.Context(), true)
+				found, err := k.reader().Repair(t.Context(), true, nil)
 				kit.Must(t, err)
-				repaired, err := k.reader().Repair(t.Context(), false)
+				repaired, err := k.reader().Repair(t.Context(), false, nil)
 				kit.Must(t, err)
 				if len(found) == 0 || !slices.Equal(found, repaired) {
 					t.Errorf("found %q, and repaired %q", found, repaired)
@@ -146,7 +146,7 @@ func TestVersions(t *testing.T) {
 				if got, err := rebuilt(t, k.reader()); err != nil || got != k.revision {
 					t.Errorf("after the repair: revision %d, want %d, %v", got, k.revision, err)
 				}
-				if again, err := k.reader().Repair(t.Context(), true); err != nil || len(again) > 0 {
+				if again, err := k.reader().Repair(t.Context(), true, nil); err != nil || len(again) > 0 {
 					t.Errorf("after the repair: %q, %v", again, err)
 				}
 			})
@@ -190,7 +190,7 @@ func TestNoVersions(t *testing.T) {
 	if _, err := rebuilt(t, c.Archive); err != nil {
 		t.Error(err)
 	}
-	if _, err := c.Archive.Repair(t.Context(), true); !errors.Is(err, bucket.ErrNoVersions) {
+	if _, err := c.Archive.Repair(t.Context(), true, nil); !errors.Is(err, bucket.ErrNoVersions) {
 		t.Errorf("repair: %v", err)
 	}
 }
@@ -331,7 +331,7 @@ func TestVersionsBesideNewArchive(t *testing.T) {
 	again.Base()
 	for _, repaired := range []bool{false, true} {
 		if repaired {
-			_, err := k.reader().Repair(t.Context(), false)
+			_, err := k.reader().Repair(t.Context(), false, nil)
 			kit.Must(t, err)
 		}
 		for at, want := range map[time.Time]int64{k.Now.Add(-21 * time.Hour): k.revision, again.Now: newest} {

@@ -206,18 +206,3 @@ func SecretFiles() (all []store.SecretFile) {
 
 // ParseCustomerKey returns the key in a file that contains its 32 bytes, or their base64 encoding.
 func ParseCustomerKey(text []byte) ([]byte, error) { return s3.ParseCustomerKey(text) }
-
-// Settings returns the environment variables with which another machine finds the same S3 store as with getenv.
-// They contain no secrets.
-func Settings(getenv func(string) string) (map[string]string, error) { return s3.Settings(getenv) }
-
-// Identity returns the secrets with which another machine has the same identity in the store: environment
-// variables with an access key, and, if a role needs it, the content of the file for AWS_CONFIG_FILE. Both are
-// empty if the credentials come from this machine or pod, and so cannot be handed over.
-func Identity(ctx context.Context, getenv func(string) string) (variables map[string]string, config string, err error) {
-	return s3.Identity(ctx, getenv)
-}
-
-// Keys returns the access key from the environment or from the files of the AWS CLI. All values are
-// empty if there is none.
-func Keys() (id, secret, token string, err error) { return s3.Keys() }

@@ -165,14 +165,6 @@ func TestPrivateCA(t *testing.T) {
 	}
 }
 
-// TestKeys reads the access key from the environment.
-func TestKeys(t *testing.T) {
-	t.Parallel()
-	if id, secret, token, err := bucket.Keys(); id != etcdtest.S3AccessKey || secret != etcdtest.S3SecretKey || token != "" || err != nil {
-		t.Errorf("%s, %v", id, err)
-	}
-}
-
 // TestStoredAgain repeats an upload with the same and with other content of the same size, at the sizes at which
 // the ETag replaces a download, and parts replace a single request.
 func TestStoredAgain(t *testing.T) {

@@ -23,6 +23,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
+	"github.com/etcd-restore/etcd-restore/pkg/bucket/internal/s3"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/s3test"
 )
@@ -219,11 +220,11 @@ func TestSettings(t *testing.T) {
 // handedOver returns the environment of another machine, or nil if it gets no identity.
 func handedOver(t *testing.T, getenv func(string) string) (func(string) string, error) {
 	t.Helper()
-	variables, err := bucket.Settings(getenv)
+	variables, err := s3.Settings(getenv)
 	if err != nil {
 		return nil, err
 	}
-	keys, config, err := bucket.Identity(t.Context(), getenv)
+	keys, config, err := s3.Identity(t.Context(), getenv)
 	if err != nil || len(keys) == 0 && config == "" {
 		return nil, err
 	}

@@ -96,23 +96,6 @@ func (c *Client) MemberList(ctx context.Context, endpoint string) ([]Member, err
 	return members, nil
 }
 
-// ClientURLs returns the client URLs that the members of the cluster advertise, from the first endpoint that
-// answers.
-func (c *Client) ClientURLs(ctx context.Context) (urls []string, err error) {
-	var errs []error
-	for _, m := range c.members {
-		members, err := c.MemberList(ctx, m.endpoint)
-		for _, listed := range members {
-			urls = append(urls, listed.ClientURLs...)
-		}
-		if len(urls) > 0 {
-			return urls, nil
-		}
-		errs = append(errs, err)
-	}
-	return nil, errors.Join(errs...)
-}
-
 // Compacted reports whether the history at a revision was compacted.
 func (c *Client) Compacted(ctx context.Context, endpoint string, revision int64) (bool, error) {
 	m, err := c.member(endpoint)

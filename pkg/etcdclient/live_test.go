@@ -90,7 +90,7 @@ func TestMembersAndSave(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		f, err := snapshot.Open(path)
+		f, err := snapshot.OpenContext(t.Context(), path)
 		if err != nil {
 			t.Fatal(err)
 		}

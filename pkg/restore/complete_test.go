@@ -44,7 +44,7 @@ func checkComplete(t *testing.T, j job, target restore.Target) {
 
 func checkDB(t *testing.T, path string, cluster *membership.Cluster) {
 	t.Helper()
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(t.Context(), path)
 	if err != nil {
 		t.Errorf("db: %v", err)
 		return

@@ -33,7 +33,7 @@ func TestDamageWithCorrectHash(t *testing.T) {
 		clear(db[at : at+page])
 		sum := sha256.Sum256(db)
 		kit.Must(t, os.WriteFile(j.Snapshot, append(db, sum[:]...), 0o600))
-		f, err := snapshot.Open(j.Snapshot)
+		f, err := snapshot.OpenContext(t.Context(), j.Snapshot)
 		kit.Must(t, err)
 		report, err := f.Verify(t.Context(), nil)
 		if kit.Must(t, err, f.Close()); report.OK() {

@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -20,7 +21,10 @@ func TestDecide(t *testing.T) {
 	kit.Must(t, fixture.Write(j.Snapshot, fixture.Options{Keys: 60, Bytes: 100_000}))
 	cfg, err := j.config()
 	kit.Must(t, err)
-	decided, err := restore.Decide(cfg, time.Now())
+	file, err := snapshot.OpenContext(t.Context(), j.Snapshot)
+	kit.Must(t, err)
+	defer file.Close()
+	decided, err := restore.Decide(file, cfg, time.Now())
 	kit.Must(t, err)
 	cfg.Targets = []restore.Target{{Member: "m1", DataDir: filepath.Join(dir, "m1")}}
 	done, err := restore.Run(t.Context(), cfg)

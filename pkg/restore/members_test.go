@@ -49,7 +49,7 @@ func TestMembersOfADatabaseWithFreeSpace(t *testing.T) {
 	var first []byte
 	for _, m := range plan.Members {
 		path := datadir.DBPath(m.DataDir)
-		f, err := snapshot.Open(path)
+		f, err := snapshot.OpenContext(t.Context(), path)
 		if err != nil {
 			t.Fatalf("%s: %v", m.Name, err)
 		}

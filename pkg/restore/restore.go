@@ -71,23 +71,9 @@ func Prepare(ctx context.Context, cfg Config) (*Plan, error) {
 	return r.plan, r.explain(err)
 }
 
-// Decide returns the revisions that [Run] would use for the snapshot at a time. It does not check targets,
+// Decide returns the revisions that [Run] would use for the snapshot f at a time. It does not check targets,
 // and cfg needs none. So Decide can run on a host where nothing is restored.
-func Decide(cfg Config, now time.Time) (*Plan, error) {
-	if err := cfg.validateCluster(); err != nil {
-		return nil, err
-	}
-	r := &run{Config: cfg}
-	f, err := r.open(context.Background())
-	if err != nil {
-		return nil, r.explain(err)
-	}
-	defer f.Close()
-	return DecideOf(f, cfg, now)
-}
-
-// DecideOf is like Decide, for an open snapshot.
-func DecideOf(f *snapshot.File, cfg Config, now time.Time) (*Plan, error) {
+func Decide(f *snapshot.File, cfg Config, now time.Time) (*Plan, error) {
 	if err := cfg.validateCluster(); err != nil {
 		return nil, err
 	}

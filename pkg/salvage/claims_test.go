@@ -54,7 +54,7 @@ func newDisk(t *testing.T, version etcdtest.Version, l diskLife) *disk {
 	d := &disk{diskLife: l, version: version, history: map[int64]keyState{}, others: map[uint64]string{}}
 	_, d.log = segment(t, l.Life.Log.Write(t), 0)
 	for _, db := range [][]byte{l.Life.States[l.Life.Compacts-1], l.Life.Snapshot} {
-		f, err := snapshot.Open(tempFile(t, db))
+		f, err := snapshot.OpenContext(t.Context(), tempFile(t, db))
 		kit.Must(t, err)
 		view, err := f.Keyspace()
 		kit.Must(t, err)
@@ -108,7 +108,7 @@ func salvageDir(t *testing.T, dir string, cfg Config) (r result, err error) {
 		return r, err
 	}
 	defer remove(t, cfg.Output)
-	f, err := snapshot.Open(cfg.Output)
+	f, err := snapshot.OpenContext(t.Context(), cfg.Output)
 	kit.Must(t, err)
 	defer f.Close()
 	view, err := f.Keyspace()

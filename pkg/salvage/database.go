@@ -62,7 +62,7 @@ func readDB(path string) (database, error) {
 }
 
 func (d *database) read() error {
-	f, err := snapshot.Open(d.db)
+	f, err := snapshot.OpenContext(context.Background(), d.db)
 	if err != nil {
 		return err
 	}

@@ -128,7 +128,7 @@ func inUse(t *testing.T, path string) []byte {
 
 func revisionOf(t *testing.T, path string) int64 {
 	t.Helper()
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(t.Context(), path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -167,7 +167,7 @@ func requireIntact(t *testing.T, dir string, revision int64, whole, what string)
 // hashAt returns the hash at a revision, or the error without the path, so that two files can be compared.
 func hashAt(t *testing.T, path string, revision int64) string {
 	t.Helper()
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(t.Context(), path)
 	if err != nil {
 		return err.Error()
 	}

@@ -266,7 +266,7 @@ func loseWrites(t *testing.T, m killedMember) {
 // firstRevision returns the first revision at which a database has a value, or the highest possible one.
 func firstRevision(t *testing.T, db []byte, value string) int64 {
 	t.Helper()
-	f, err := snapshot.Open(tempFile(t, db))
+	f, err := snapshot.OpenContext(t.Context(), tempFile(t, db))
 	kit.Must(t, err)
 	defer f.Close()
 	first := int64(math.MaxInt64)

@@ -53,7 +53,7 @@ func TestSalvageTwice(t *testing.T) {
 	if got := hashIn(t, again, second.Revision); got != want || first.Revision != second.Revision {
 		t.Errorf("hash %x at revision %d, then %x at %d", want, first.Revision, got, second.Revision)
 	}
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(t.Context(), path)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -225,7 +225,7 @@ func (r *recording) differing(values map[string]string) []string {
 // readResult returns the values in a snapshot, and a hash of all that a client can read of its current state.
 func readResult(t *testing.T, path string) (values map[string]string, content string) {
 	t.Helper()
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(t.Context(), path)
 	kit.Must(t, err)
 	defer f.Close()
 	view, err := f.Keyspace()

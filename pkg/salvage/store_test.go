@@ -274,7 +274,7 @@ func hashOf(t *testing.T, m *etcdtest.Member, client *clientv3.Client, revision 
 
 func hashIn(t *testing.T, path string, revision int64) uint32 {
 	t.Helper()
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(t.Context(), path)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -130,7 +130,7 @@ func (r *recording) requireAccounts(t *testing.T, name string, db []byte, state 
 // only count if they are older than a state.
 func (r *recording) accounts(t *testing.T, path string, state int) map[string]string {
 	t.Helper()
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(t.Context(), path)
 	kit.Must(t, err)
 	defer f.Close()
 	all := map[string]string{}

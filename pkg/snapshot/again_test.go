@@ -27,7 +27,7 @@ func TestAgain(t *testing.T) {
 	kit.Must(t, err)
 	kit.Must(t, os.WriteFile(plain+".zst", z.EncodeAll(text, nil), 0o600))
 	for path, want := range map[string]string{plain: fmt.Sprintf("%x", sha256.Sum256(text)), plain + ".zst": ""} {
-		f, err := snapshot.Open(path)
+		f, err := snapshot.OpenContext(t.Context(), path)
 		kit.Must(t, err)
 		sum, _, err := f.Digest(t.Context())
 		kit.Must(t, err)

@@ -57,12 +57,10 @@ type File struct {
 	digests  atomic.Pointer[digests]
 }
 
-// Open opens the snapshot at path for reading. The file may be on read-only media or have mode 0444. Open
+// OpenContext opens the snapshot at path for reading. The file may be on read-only media or have mode 0444. OpenContext
 // takes the shared lock, which prevents an etcd from changing the file, and returns ErrInUse if an etcd has
-// the file open. A snapshot in a wrapping, see [Decompress], is copied to a temporary file without a name.
-func Open(path string) (*File, error) { return OpenContext(context.Background(), path) }
-
-// OpenContext is like Open, but returns when ctx ends, because decompressing a large snapshot takes a while.
+// the file open. A snapshot in a wrapping, see [Decompress], is copied to a temporary file without a name. That takes a
+// while for a large one, and stops when ctx ends.
 func OpenContext(ctx context.Context, path string) (*File, error) {
 	f, err := openShared(path)
 	if err != nil {

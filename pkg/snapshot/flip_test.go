@@ -306,7 +306,7 @@ func (f *flipper) put(at int64, b byte) {
 // verify returns the report, or nil if the file cannot even be opened.
 func verify(t *testing.T, path string) *snapshot.Report {
 	t.Helper()
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(t.Context(), path)
 	if err != nil {
 		return nil
 	}
@@ -320,7 +320,7 @@ func verify(t *testing.T, path string) *snapshot.Report {
 
 func structure(t *testing.T, path string) error {
 	t.Helper()
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(t.Context(), path)
 	if err != nil {
 		return err
 	}

@@ -71,7 +71,7 @@ func FuzzOpen(f *testing.F) {
 		if err := os.WriteFile(path, b, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		file, err := snapshot.Open(path)
+		file, err := snapshot.OpenContext(t.Context(), path)
 		if err != nil {
 			known(t, err)
 			return

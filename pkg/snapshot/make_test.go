@@ -79,7 +79,7 @@ func edit(t testing.TB, b []byte, change func(tx *bbolt.Tx) error) []byte {
 
 func open(t testing.TB, path string) *snapshot.File {
 	t.Helper()
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(t.Context(), path)
 	if err != nil {
 		t.Fatal(err)
 	}

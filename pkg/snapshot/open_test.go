@@ -91,7 +91,7 @@ func TestOpenRefuses(t *testing.T) {
 			t.Parallel()
 			path := write(t, tc.content)
 			unchanged(t, path)
-			_, err := snapshot.Open(path)
+			_, err := snapshot.OpenContext(t.Context(), path)
 			explained(t, err, tc.want, path)
 			if s, err := snapshot.OpenStream(path); err == nil {
 				s.Close()
@@ -135,7 +135,7 @@ func TestOpenSpecialFiles(t *testing.T) {
 	} {
 		done := make(chan error, 2)
 		go func() {
-			_, err := snapshot.Open(path)
+			_, err := snapshot.OpenContext(t.Context(), path)
 			done <- err
 			_, err = snapshot.OpenStream(path)
 			done <- err
@@ -183,7 +183,7 @@ func TestOpenWithoutWritePermission(t *testing.T) {
 		if report := verify(t, readable); report == nil || !report.OK() {
 			t.Errorf("mode 0444: %+v", report)
 		}
-		_, err := snapshot.Open(secret)
+		_, err := snapshot.OpenContext(t.Context(), secret)
 		explained(t, err, fs.ErrPermission, secret)
 	})
 }
@@ -288,7 +288,7 @@ func TestHugeWindow(t *testing.T) {
 	if err := errors.Join(w.Flush(), w.Close()); err != nil {
 		t.Fatal(err)
 	}
-	_, err = snapshot.Open(write(t, b.Bytes()))
+	_, err = snapshot.OpenContext(t.Context(), write(t, b.Bytes()))
 	if errors.Is(err, snapshot.ErrCorrupt) || !strings.Contains(hint.Of(err), "decompress it first") {
 		t.Errorf("%v, hint %q", err, hint.Of(err))
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/pkg/backup/drill"
+	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/archivers"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/ready"
@@ -12,7 +13,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/save"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/statefulset"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/host/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/host/layout"
 	nodefacts "github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/contents"
@@ -29,6 +32,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/nodevolume"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
@@ -67,12 +71,12 @@ func exitTable() exitcode.Table {
 		{Is: kubeobject.ErrPrefixes, Code: exitcode.BadUsage},
 		{Is: membership.ErrInvalid, Code: exitcode.BadUsage},
 		{Is: noderestore.ErrPlan, Code: exitcode.BadUsage},
-		{Is: noderestore.ErrFinished, Code: exitcode.BadUsage},
+		{Is: noderun.ErrFinished, Code: exitcode.BadUsage},
 		{Is: clusterrestore.ErrPlan, Code: exitcode.BadUsage},
 		{Is: nodeapi.ErrWhich, Code: exitcode.BadUsage},
 		{Is: noderejoin.ErrPlan, Code: exitcode.BadUsage},
 		{Is: noderebuild.ErrPlan, Code: exitcode.BadUsage},
-		{Is: noderejoin.ErrFinished, Code: exitcode.BadUsage},
+		{Is: noderun.ErrFinished, Code: exitcode.BadUsage},
 		{Is: output.ErrDeclined, Code: exitcode.Interrupted},
 		{Is: helperpod.ErrCluster, Code: exitcode.Refused},
 		{Is: helperpod.ErrForbidden, Code: exitcode.Refused},
@@ -99,7 +103,7 @@ func exitTable() exitcode.Table {
 	}, exitcode.Common(), exitcode.Table{
 		{Is: preflight.ErrPreflight, Code: exitcode.Refused},
 		{Is: preflight.ErrTwoQuorums, Code: exitcode.Refused},
-		{Is: noderestore.ErrChanged, Code: exitcode.Refused},
+		{Is: noderun.ErrChanged, Code: exitcode.Refused},
 		{Is: statefulset.ErrLayout, Code: exitcode.Refused},
 		{Is: statefulset.ErrDenied, Code: exitcode.Refused},
 		{Is: statefulset.ErrChanged, Code: exitcode.Refused},
@@ -107,24 +111,24 @@ func exitTable() exitcode.Table {
 		{Is: nodevolume.ErrVolume, Code: exitcode.Refused},
 		{Is: clusterrestore.ErrNodes, Code: exitcode.Refused},
 		{Is: nodeprune.ErrInUse, Code: exitcode.Refused},
-		{Is: noderejoin.ErrNode, Code: exitcode.Refused},
+		{Is: safety.ErrNode, Code: exitcode.Refused},
 		{Is: noderebuild.ErrMachine, Code: exitcode.Refused},
 		{Is: noderebuild.ErrAlive, Code: exitcode.Refused},
 		{Is: noderebuild.ErrEndpoint, Code: exitcode.Refused},
-		{Is: noderejoin.ErrMember, Code: exitcode.Refused},
-		{Is: noderejoin.ErrCluster, Code: exitcode.Refused},
+		{Is: safety.ErrMember, Code: exitcode.Refused},
+		{Is: safety.ErrCluster, Code: exitcode.Refused},
 		{Is: noderestore.ErrTooLate, Code: exitcode.Refused},
 		{Is: noderestore.ErrNotCommitted, Code: exitcode.Refused},
 		{Is: noderestore.ErrNoOldData, Code: exitcode.Refused},
-		{Is: noderestore.ErrDowngrade, Code: exitcode.Refused},
-		{Is: noderestore.ErrSwap, Code: exitcode.Refused},
+		{Is: downgrade.ErrRefused, Code: exitcode.Refused},
+		{Is: noderun.ErrSwap, Code: exitcode.Refused},
 		{Is: staticpod.ErrShared, Code: exitcode.Refused},
 		{Is: staticpod.ErrBelow, Code: exitcode.Refused},
 		{Is: staticpod.ErrConfigFile, Code: exitcode.Refused},
 		{Is: staticpod.ErrSeveral, Code: exitcode.Refused},
 		{Is: node.ErrNeedsLive, Code: exitcode.Refused},
 		{Is: node.ErrRole, Code: exitcode.Refused},
-		{Is: nodefacts.ErrManaged, Code: exitcode.Refused},
+		{Is: layout.ErrManaged, Code: exitcode.Refused},
 
 		{Is: encryption.ErrConfig, Code: exitcode.BadUsage},
 		{Is: contents.ErrUnreadable, Code: exitcode.NeedsPerson},

@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
@@ -29,7 +30,7 @@ func carriesOut(t *testing.T, path string, happens func(*journal.Run) error) (ru
 	kit.Must(t, err)
 	d.ClusterID = strconv.FormatUint(cluster.ID, 16)
 	plan := noderestore.NewPlan(d, time.Now())
-	plan.Node = noderestore.Part{Member: "cp1", Mode: noderestore.ModeManifest, OldData: "/var/lib/etcd", NewData: "/var/lib/etcd-restored-x"}
+	plan.Node = noderun.Part{Member: "cp1", Mode: noderun.ModeManifest, OldData: "/var/lib/etcd", NewData: "/var/lib/etcd-restored-x"}
 	text, err := plan.Encode()
 	kit.Must(t, err)
 	folder, err := journal.Open(path, journal.Options{})

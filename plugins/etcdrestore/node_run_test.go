@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/schematest"
 )
@@ -38,7 +39,7 @@ func run(t *testing.T, args ...string) transcript {
 // requireSchema compares a JSON result with its published schema.
 func requireSchema(t *testing.T, text string) {
 	t.Helper()
-	var is etcdrestore.TypeMeta
+	var is cli.TypeMeta
 	if err := json.Unmarshal([]byte(text), &is); err != nil || is.APIVersion != "etcd-restore/v1" || etcdrestore.Results()[is.Kind] == nil {
 		return
 	}

@@ -68,7 +68,7 @@ func servingBy(
 // verify checks that a snapshot is complete up to a revision.
 func verify(t *testing.T, path string, revision int64) {
 	t.Helper()
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(t.Context(), path)
 	if err != nil {
 		t.Fatal(err)
 	}

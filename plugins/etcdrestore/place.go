@@ -159,9 +159,9 @@ func (o lookout) answered(kube *topology.Kubernetes) results.Verdict {
 		return results.Verdict{State: topology.StateUnknown, Message: fmt.Sprintf("The API server answers, but some requests failed: %s.", strings.Join(kube.Errors, "; ")), Next: next[:1]}
 	case len(unready) > 0:
 		return results.Verdict{State: topology.StateDegraded, Message: fmt.Sprintf("The API server answers; of its %s, these are not ready: %s.",
-			output.Counted(len(kube.Nodes), "control-plane node"), strings.Join(unready, ", ")), Next: next[:1]}
+			output.Count(len(kube.Nodes), "control-plane node"), strings.Join(unready, ", ")), Next: next[:1]}
 	}
-	return results.Verdict{State: topology.StateHealthy, Message: fmt.Sprintf("The API server answers, and its %s ready.", output.Counted(len(kube.Nodes), "control-plane node")+are(len(kube.Nodes))), Next: next}
+	return results.Verdict{State: topology.StateHealthy, Message: fmt.Sprintf("The API server answers, and its %s ready.", output.Count(len(kube.Nodes), "control-plane node")+are(len(kube.Nodes))), Next: next}
 }
 
 func are(n int) string {

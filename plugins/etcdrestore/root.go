@@ -27,6 +27,7 @@ import (
 	archivecommands "github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/archive"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cluster"
+	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/node"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/object"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -35,6 +36,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/secret"
 	"github.com/etcd-restore/etcd-restore/plugins/snapshotx"
 )
+
+// Streams are the standard input, output and error of a command.
+type Streams = output.Streams
 
 // Run runs a command line without the name of the program, prints the error, if any, and returns the
 // exit code.
@@ -183,10 +187,10 @@ the program shows which cluster or node it finds, and what to run next.`,
 	cli.ShowConnectionFlagsOnlyWhereUsed(root)
 
 	command.AddGroup(root, "Backup and restore:", cluster.NewCmdSave(streams, opts), cluster.NewCmdRun(streams, opts), archivecommands.NewCmdArchive(streams, opts))
-	command.AddGroup(root, "In an outage:", cluster.NewCmdRecover(streams, opts), NewCmdUndo(streams, opts), cluster.NewCmdStatus(streams, opts))
+	command.AddGroup(root, "In an outage:", cluster.NewCmdRecover(streams, opts), object.NewCmdUndo(streams, opts, cluster.SaveUndoHistory), cluster.NewCmdStatus(streams, opts))
 	command.AddGroup(root, "Step by step:",
 		cluster.NewCmdPlan(streams, opts), cluster.NewCmdResume(streams, opts), cluster.NewCmdRollback(streams, opts),
-		cluster.NewCmdRejoin(streams, opts), cluster.NewCmdRebuild(streams, opts), cluster.NewCmdFixPaths(streams, opts), NewCmdNode(streams, opts))
+		cluster.NewCmdRejoin(streams, opts), cluster.NewCmdRebuild(streams, opts), cluster.NewCmdFixPaths(streams, opts), newCmdNode(streams, opts))
 	command.AddGroup(root, "After a restore:",
 		cluster.NewCmdCheck(streams, opts), cluster.NewCmdReport(streams, opts), cluster.NewCmdPrune(streams, opts), cluster.NewCmdCleanup(streams, opts))
 	command.AddGroup(root, "Objects in a snapshot:", objectVerbs(streams, opts)...)
@@ -198,6 +202,14 @@ the program shows which cluster or node it finds, and what to run next.`,
 	showKeyFlags(root)
 	markSecrets(root)
 	return root
+}
+
+// newCmdNode returns the command "node", which can run other command lines of this program.
+func newCmdNode(streams cli.Streams, opts *cli.Options) *cobra.Command {
+	opts.Execute = func(ctx context.Context, streams cli.Streams, args []string) int {
+		return run(ctx, streams, cli.NewOptions(), false, args)
+	}
+	return node.NewCmdNode(streams, opts)
 }
 
 // markSecrets marks the text flags that are not secret.

@@ -43,7 +43,7 @@ func TestUnknownNames(t *testing.T) {
 			errorOf(save.NewPlan(f, plane, save.Request{From: "nosuch"})),
 		},
 		reason.NoSuchRun: {
-			errorOf(f.FactsWithHashes(ctx, "nosuch")),
+			errorOf(f.Rounds("nosuch").Facts(ctx, nil)),
 			errorOf(f.LastRestore(ctx)),
 			errorOf(clusterrestore.NewOldDataPlan(ctx, f, "nosuch", nil)),
 		},

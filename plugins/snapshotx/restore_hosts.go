@@ -56,7 +56,7 @@ func (o *RestoreOptions) withFixedBump(ctx context.Context, cfg restore.Config) 
 
 	fixed := cfg
 	fixed.Bump = restore.Bump{Mode: restore.BumpBy, By: revision.Margin}
-	plan, err := restore.DecideOf(f, fixed, time.Now())
+	plan, err := restore.Decide(f, fixed, time.Now())
 	switch {
 	case errors.Is(err, revision.ErrNotCleared):
 		return cfg, nil

@@ -27,7 +27,7 @@ func TestReportIsLost(t *testing.T) {
 	if code != 4 || !strings.Contains(errOut.String(), "restored ") || !strings.Contains(errOut.String(), "hint: ") {
 		t.Errorf("exit code %d: %s", code, errOut.String())
 	}
-	f, err := snapshot.Open(datadir.DBPath(dir))
+	f, err := snapshot.OpenContext(t.Context(), datadir.DBPath(dir))
 	if err != nil {
 		t.Fatalf("the message says that data was restored, but: %v", err)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
@@ -75,7 +76,7 @@ func TestDowngradePlan(t *testing.T) {
 	kit.Must(t, err)
 	plan, err := clusterrestore.Decode(text)
 	kit.Must(t, err)
-	again, err := plan.Encode()
+	again, err := notation.EncodeDocument(plan)
 	kit.Must(t, err)
 	for _, finding := range differences("plan", decode(t, text), decode(t, again)) {
 		t.Error(finding)

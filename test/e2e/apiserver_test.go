@@ -17,6 +17,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/etcd-restore/etcd-restore/pkg/host/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
@@ -56,8 +57,12 @@ func (l apiLab) dial(t *testing.T) *apiserver.Client {
 		t.Fatal(err)
 	}
 	kubeconfig := l.disk("etc-kubernetes/admin.conf")
-	if balancer, err := apiserver.ServerOf(kubeconfig); err != nil || balancer == server {
-		t.Errorf("the kubeconfig contains the server %s, %v; the node's own API server is %s", balancer, err, server)
+	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if config.Host == server {
+		t.Errorf("the kubeconfig contains the node's own API server, %s", server)
 	}
 	c, err := apiserver.Dial(kubeconfig, apiserver.Options{Server: server})
 	if err != nil {

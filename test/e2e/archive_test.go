@@ -172,7 +172,7 @@ func (a *archived) weigh(t *testing.T) (stored, written int64) {
 	file, err := os.Create(filepath.Join(t.TempDir(), "history.db"))
 	kit.Must(t, err)
 	kit.Must(t, past.Write(t.Context(), file), file.Close())
-	history, err := snapfile.Open(file.Name())
+	history, err := snapfile.OpenContext(t.Context(), file.Name())
 	kit.Must(t, err)
 	defer history.Close()
 	view, err := history.Keyspace()

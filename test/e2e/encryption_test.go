@@ -175,7 +175,7 @@ func (e *encrypter) requireDecrypted(t *testing.T, providers []string) {
 	e.node.CopyTo(t, snapshot, copied)
 	config, err := encryption.Load(e.node.Disk(configFile("aesgcm")))
 	kit.Must(t, err)
-	f, err := etcdsnapshot.Open(copied)
+	f, err := etcdsnapshot.OpenContext(t.Context(), copied)
 	kit.Must(t, err)
 	defer f.Close()
 	view, err := f.Keyspace()

@@ -67,7 +67,7 @@ func (s *setScene) awaitVersion(t *testing.T) {
 		kit.Must(t, err)
 		content, err := io.ReadAll(stream.Snapshot)
 		kit.Must(t, err, stream.Snapshot.Close(), os.WriteFile(s.work.Path("young.db"), content, 0o600))
-		file, err := etcdsnapshot.Open(s.work.Path("young.db"))
+		file, err := etcdsnapshot.OpenContext(t.Context(), s.work.Path("young.db"))
 		kit.Must(t, err)
 		defer file.Close()
 		facts, err := file.Facts()

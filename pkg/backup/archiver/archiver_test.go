@@ -178,7 +178,7 @@ func rebuild(t *testing.T, a *archive.Archive, revision, compacted int64) keyspa
 			t.Fatal(err)
 		}
 	}
-	s, err := snapshot.Open(file.Name())
+	s, err := snapshot.OpenContext(t.Context(), file.Name())
 	if err != nil {
 		t.Fatal(err)
 	}

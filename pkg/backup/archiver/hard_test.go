@@ -90,7 +90,7 @@ func TestAuthenticationIsSwitchedOn(t *testing.T) {
 	if _, err := a.Rebuild(t.Context(), archive.Moment{}, file, nil); err != nil {
 		t.Fatal(err)
 	}
-	f, err := snapshot.Open(file.Name())
+	f, err := snapshot.OpenContext(t.Context(), file.Name())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -154,8 +154,8 @@ func TestStoreIsDown(t *testing.T) {
 	requireState(t, c, a, last)
 }
 
-// TestLongOutage writes 2,000 values of 1 KiB per second while the store is down: for ten minutes in `make
-// test-archive`, otherwise for seconds. No changes may be missing afterwards.
+// TestLongOutage writes 2,000 values of 1 KiB per second while the store is down: for ten minutes with
+// TEST_FULL=1, otherwise for seconds. No changes may be missing afterwards.
 func TestLongOutage(t *testing.T) {
 	t.Parallel()
 	outage := 3 * time.Second

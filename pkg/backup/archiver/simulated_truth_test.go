@@ -1,6 +1,7 @@
 package archiver
 
 import (
+	"context"
 	"errors"
 	"os"
 	"slices"
@@ -185,7 +186,7 @@ func (w *world) checkLeases() {
 	if _, err := w.place().Rebuild(w.t.Context(), archive.Moment{}, file, nil); err != nil {
 		return // check reports this error
 	}
-	s, err := snapshot.Open(file.Name())
+	s, err := snapshot.OpenContext(context.Background(), file.Name())
 	if err != nil {
 		w.fail("%v", err)
 	}
@@ -211,7 +212,7 @@ func (w *world) checkLeases() {
 
 // read returns all keys in a snapshot.
 func (w *world) read(file string) map[string]*mvccpb.KeyValue {
-	s, err := snapshot.Open(file)
+	s, err := snapshot.OpenContext(context.Background(), file)
 	if err != nil {
 		w.fail("%v", err)
 	}

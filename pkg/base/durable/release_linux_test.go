@@ -39,7 +39,7 @@ func TestNoLockOutlivesItsUse(t *testing.T) {
 			kit.Must(t, d.Close())
 		},
 		"snapshot": func(t *testing.T, dir string) {
-			f, err := snapshot.Open(datadir.DBPath(dir))
+			f, err := snapshot.OpenContext(t.Context(), datadir.DBPath(dir))
 			kit.Must(t, err)
 			kit.Must(t, f.Close())
 		},

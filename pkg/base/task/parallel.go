@@ -7,15 +7,6 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Each calls do for all items at the same time, and waits for all calls.
-func Each[T any](items []T, do func(T)) {
-	var calls sync.WaitGroup
-	for _, item := range items {
-		calls.Go(func() { do(item) })
-	}
-	calls.Wait()
-}
-
 // Map calls do for all items at the same time, and returns the results in the order of the items.
 func Map[T, R any](items []T, do func(T) R) []R {
 	results := make([]R, len(items))

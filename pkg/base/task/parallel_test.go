@@ -11,16 +11,6 @@ import (
 
 var durations = []time.Duration{3 * time.Second, time.Second, 2 * time.Second}
 
-func TestEachTakesAsLongAsTheSlowest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		start := time.Now()
-		Each(durations, time.Sleep)
-		if took := time.Since(start); took != 3*time.Second {
-			t.Errorf("took %s", took)
-		}
-	})
-}
-
 func TestMapKeepsTheOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()

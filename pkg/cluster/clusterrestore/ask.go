@@ -12,7 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
@@ -75,10 +75,10 @@ func (p *Plan) Ask(ctx context.Context, nodes Nodes, o AskOptions) error {
 	failed := p.ask(ctx, nodes, p.Names(), o)
 
 	if others := p.mustSwap(fresh); o.Mode == "" && len(others) > 0 {
-		o.Mode = string(noderestore.ModeSwap)
+		o.Mode = string(noderun.ModeSwap)
 		for _, name := range others {
 			delete(failed, name)
-			p.Nodes[name] = noderestore.Part{}
+			p.Nodes[name] = noderun.Part{}
 		}
 		maps.Copy(failed, p.ask(ctx, nodes, others, o))
 	}
@@ -99,7 +99,7 @@ func (p *Plan) mustSwap(fresh []string) (others []string) {
 	pinned := false
 	for _, name := range fresh {
 		pinned = pinned || p.Nodes[name].Why != ""
-		if p.Nodes[name].Mode == noderestore.ModeManifest {
+		if p.Nodes[name].Mode == noderun.ModeManifest {
 			others = append(others, name)
 		}
 	}

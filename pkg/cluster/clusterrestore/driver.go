@@ -1,7 +1,6 @@
 package clusterrestore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -22,11 +21,9 @@ import (
 
 // Options configure how a plan is carried out.
 type Options struct {
-	Snapshot string   // local file; "" is the path in the plan
-	SHA256   string   // SHA-256 of that file; "" reads the file to compute it
-	Ignore   []string // preflight checks whose errors become warnings
+	Ignore []string // preflight checks whose errors become warnings
 
-	Source fleet.UploadSource // if set, it replaces Snapshot and SHA256; it may be a file on a node
+	Source fleet.UploadSource // the snapshot, which may be on a node; if not set, the path in the plan
 
 	Grace      time.Duration     `setting:"grace-period"` // time between SIGTERM and SIGKILL, for each container
 	Serve      time.Duration     `setting:"timeout"`      // time limit for etcd, and for an API server, to serve
@@ -61,9 +58,9 @@ func (o Options) spell(c hint.Command) string {
 // for Sent, which may be called at any time.
 type Progress interface {
 	transport.Progress
-	Phase(name string) // called when a phase of the whole restore begins: upload, stage, go, ...
-	Node(Status)       // called when the status of a node changes
-	Warn(err error)    // called for errors that do not end the restore
+	Phase(name string)      // called when a phase of the whole restore begins: upload, stage, go, ...
+	Node(nodeapi.RunStatus) // called when the status of a node changes
+	Warn(err error)         // called for errors that do not end the restore
 }
 
 // Hooks run commands of the user. when is before-PHASE or after-PHASE.
@@ -184,16 +181,8 @@ func (d *driver) snapshot(ctx context.Context, p *Plan) (fleet.UploadSource, err
 	if d.Source.File.Path != "" {
 		return d.Source, nil
 	}
-	path := cmp.Or(d.Snapshot, p.Decision.Snapshot.Path)
-	if d.SHA256 == "" {
-		file, err := transport.OpenFile(ctx, path)
-		return fleet.UploadSource{File: file}, err
-	}
-	info, err := os.Stat(path)
-	if err != nil {
-		return fleet.UploadSource{}, err
-	}
-	return fleet.UploadSource{File: transport.File{Path: path, Size: info.Size(), SHA256: d.SHA256}}, nil
+	file, err := transport.OpenFile(ctx, p.Decision.Snapshot.Path)
+	return fleet.UploadSource{File: file}, err
 }
 
 // writePlan writes the plan of a node to a temporary file, for transport.Send.

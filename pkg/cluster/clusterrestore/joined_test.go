@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -29,7 +30,7 @@ func TestJoinedLater(t *testing.T) {
 	kit.Must(t, fixture.Write(file, o))
 	r := reports()["cp1"]
 	r.Data.Members = nil
-	request := clusterrestore.Request{Snapshot: file, Nodes: map[string]topology.Report{"cp1": r}, Now: time.Now()}
+	request := clusterrestore.Request{File: openFile(t, file), Nodes: map[string]topology.Report{"cp1": r}, Now: time.Now()}
 	_, err := clusterrestore.Make(t.Context(), request)
 	if !errors.Is(err, preflight.ErrTwoQuorums) || !strings.Contains(err.Error(), "cp2, cp3") || strings.Contains(hint.Of(err), "--assert-destroyed") {
 		t.Errorf("%v; %s", err, hint.Of(err))
@@ -37,4 +38,13 @@ func TestJoinedLater(t *testing.T) {
 	request.Destroyed = []string{"m0", "cp2", "10.0.0.3"}
 	_, err = clusterrestore.Make(t.Context(), request)
 	kit.Must(t, err)
+}
+
+// openFile opens a snapshot until the end of the test.
+func openFile(t *testing.T, path string) *snapshot.File {
+	t.Helper()
+	file, err := snapshot.OpenContext(t.Context(), path)
+	kit.Must(t, err)
+	t.Cleanup(func() { file.Close() })
+	return file
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -42,7 +43,7 @@ func (s *scene) runs(name string, all ...string) {
 		p.Mode = ""
 	}
 	for _, c := range all {
-		p.Manifests = append(p.Manifests, noderestore.Manifest{Component: c, File: c + ".yaml"})
+		p.Manifests = append(p.Manifests, noderun.Manifest{Component: c, File: c + ".yaml"})
 	}
 	s.Nodes[name] = p
 }
@@ -50,7 +51,7 @@ func (s *scene) runs(name string, all ...string) {
 func (s *scene) options(t *testing.T) clusterrestore.Options {
 	path := filepath.Join(t.TempDir(), "snapshot.db")
 	kit.Must(t, fixture.Write(path, fixture.Options{Keys: 10, Bytes: 10_000, Also: []fixture.Value{{Key: "/registry/masterleases/" + s.server, Value: []byte("x")}}}))
-	file, err := snapshot.Open(path)
+	file, err := snapshot.OpenContext(t.Context(), path)
 	kit.Must(t, err)
 	t.Cleanup(func() { file.Close() })
 	o := testOptions(&progress{})

@@ -26,8 +26,7 @@ import (
 
 // Request contains the user's choices for a restore, and the reports about the control plane.
 type Request struct {
-	Snapshot      string          // local file
-	File          *snapshot.File  // the same file, if it is already open
+	File          *snapshot.File  // the open snapshot
 	Remote        *nodeapi.Remote // a snapshot on a node, instead of File
 	SkipHashCheck bool
 	Nodes         map[string]topology.Report // nodes to restore, by the names of their members
@@ -59,13 +58,6 @@ func Make(ctx context.Context, req Request) (*Plan, error) {
 		return nil, err
 	}
 
-	if req.File == nil && req.Remote == nil {
-		if req.File, err = snapshot.OpenContext(ctx, req.Snapshot); err != nil {
-			return nil, err
-		}
-		defer req.File.Close()
-	}
-
 	if err := req.checkSplit(ctx); err != nil {
 		return nil, err
 	}
@@ -90,11 +82,11 @@ func Make(ctx context.Context, req Request) (*Plan, error) {
 
 	p := &Plan{
 		APIVersion: APIVersion, Kind: Kind, Created: req.Now.UTC().Truncate(time.Second), Decision: d,
-		Nodes: map[string]noderestore.Part{}, Excluded: append([]string{}, req.Excluded...),
+		Nodes: map[string]noderun.Part{}, Excluded: append([]string{}, req.Excluded...),
 		Versions: map[string]string{}, Notes: append([]string{}, notes...), Routine: req.routineNotes(&d, marked),
 	}
 	for name, r := range req.Nodes {
-		p.Nodes[name] = noderestore.Part{}
+		p.Nodes[name] = noderun.Part{}
 		p.Versions[name] = r.Etcd.Version
 	}
 
@@ -338,7 +330,7 @@ func (req *Request) configurations(inSnapshot []schema.Member) (all []configurat
 		all = append(all, configuration{source: r.Data.Path + " on " + r.Hostname, members: listed(r), alone: req.isAlone(r)})
 	}
 	if len(inSnapshot) > 0 {
-		all = append(all, configuration{source: cmp.Or(req.Snapshot, "the snapshot"), members: inSnapshot, gone: true})
+		all = append(all, configuration{source: "the snapshot", members: inSnapshot, gone: true})
 	}
 	return all
 }

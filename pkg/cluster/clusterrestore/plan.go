@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/kubediff"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 )
 
@@ -24,18 +25,18 @@ const (
 // Plan is everything that a restore of a control plane will do. Nodes are identified by the
 // names of their members.
 type Plan struct {
-	APIVersion string                      `json:"apiVersion"`
-	Kind       string                      `json:"kind"`
-	Created    time.Time                   `json:"created"`
-	Decision   noderestore.Decision        `json:"decision"`
-	Nodes      map[string]noderestore.Part `json:"nodes"`
-	Excluded   []string                    `json:"excluded"` // nodes that are not restored, and must not boot with their old data
-	Loss       Loss                        `json:"loss"`
-	Estimates  Estimates                   `json:"estimates"`
-	Versions   map[string]string           `json:"versions"` // etcd's version on each node
-	Notes      []string                    `json:"notes"`
-	Routine    safety.RoutineNotes         `json:"routineNotes,omitzero"` // the notes that leave nothing to decide or to do
-	Kubelets   *Kubelets                   `json:"kubelets,omitempty"`    // only for a downgrade
+	APIVersion string                  `json:"apiVersion"`
+	Kind       string                  `json:"kind"`
+	Created    time.Time               `json:"created"`
+	Decision   noderestore.Decision    `json:"decision"`
+	Nodes      map[string]noderun.Part `json:"nodes"`
+	Excluded   []string                `json:"excluded"` // nodes that are not restored, and must not boot with their old data
+	Loss       Loss                    `json:"loss"`
+	Estimates  Estimates               `json:"estimates"`
+	Versions   map[string]string       `json:"versions"` // etcd's version on each node
+	Notes      []string                `json:"notes"`
+	Routine    safety.RoutineNotes     `json:"routineNotes,omitzero"` // the notes that leave nothing to decide or to do
+	Kubelets   *Kubelets               `json:"kubelets,omitempty"`    // only for a downgrade
 
 	// Checks are the results of the checks on each node when the plan was made. A run
 	// checks again.
@@ -63,9 +64,6 @@ type Estimates struct {
 
 	Transfer *fleet.TransferEstimate `json:"transfer,omitempty"` // of the snapshot, before the downtime; only the command plan sets it
 }
-
-// Encode returns the plan as JSON, for a file.
-func (p *Plan) Encode() ([]byte, error) { return notation.EncodeDocument(p) }
 
 // Decode reads a plan. It returns an error for unknown fields, because a later version may
 // rely on them.
@@ -138,10 +136,10 @@ func (p *Plan) ID() string { return p.Decision.ID }
 func (p *Plan) CheckUnchanged(req Request) error {
 	req.Destroyed = p.Decision.Destroyed
 	if names := req.names(); !slices.Equal(names, p.Names()) {
-		return hint.New(fmt.Errorf("%w: the nodes are %q, and the plan is for %q", noderestore.ErrChanged, names, p.Names()), "make a new plan")
+		return hint.New(fmt.Errorf("%w: the nodes are %q, and the plan is for %q", noderun.ErrChanged, names, p.Names()), "make a new plan")
 	}
 	if req.Split != nil && len(p.Decision.OldClusters) == 0 {
-		return hint.New(fmt.Errorf("%w: the nodes now have the data of several clusters", noderestore.ErrChanged), "make a new plan")
+		return hint.New(fmt.Errorf("%w: the nodes now have the data of several clusters", noderun.ErrChanged), "make a new plan")
 	}
 
 	for _, e := range req.evidence() {
@@ -152,7 +150,7 @@ func (p *Plan) CheckUnchanged(req Request) error {
 
 	for _, v := range req.oldVoters() {
 		if !isAmong(p.Decision.Old, v.ID) {
-			return hint.New(fmt.Errorf("%w: %s, with the ID %s, is a member of the old cluster that the plan does not know", noderestore.ErrChanged, v.Name, v.ID), "make a new plan")
+			return hint.New(fmt.Errorf("%w: %s, with the ID %s, is a member of the old cluster that the plan does not know", noderun.ErrChanged, v.Name, v.ID), "make a new plan")
 		}
 	}
 

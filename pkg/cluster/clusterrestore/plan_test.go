@@ -11,6 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 )
@@ -91,7 +92,7 @@ func TestCheckUnchanged(t *testing.T) {
 		want   error
 	}{
 		"nothing":        {func(*clusterrestore.Request) {}, nil},
-		"a node is gone": {func(w *clusterrestore.Request) { delete(w.Nodes, "cp3") }, noderestore.ErrChanged},
+		"a node is gone": {func(w *clusterrestore.Request) { delete(w.Nodes, "cp3") }, noderun.ErrChanged},
 		"written beyond": {func(w *clusterrestore.Request) {
 			r := w.Nodes["cp2"]
 			r.Evidence = []revision.Evidence{{Source: "status", Revision: 1000}}
@@ -101,7 +102,7 @@ func TestCheckUnchanged(t *testing.T) {
 			r := w.Nodes["cp2"]
 			r.Data.Members = append(r.Data.Members[:3:3], topology.Member{ID: "a4", Name: "cp4"})
 			w.Nodes["cp2"] = r
-		}, noderestore.ErrChanged},
+		}, noderun.ErrChanged},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -179,12 +180,12 @@ func TestOldQuorum(t *testing.T) {
 // kubeadm's configuration contains one data directory for all nodes. If one node has to keep its path, all have to.
 func TestAskForOneMode(t *testing.T) {
 	t.Parallel()
-	for why, want := range map[string]noderestore.Mode{"": noderestore.ModeManifest, "a patch": noderestore.ModeSwap} {
+	for why, want := range map[string]noderun.Mode{"": noderun.ModeManifest, "a patch": noderun.ModeSwap} {
 		w := newWorld("cp1", "cp2", "cp3")
 		w.node("cp2").pinned = why
 		p := testPlan(t)
 		for _, name := range p.Names() {
-			p.Nodes[name] = noderestore.Part{}
+			p.Nodes[name] = noderun.Part{}
 		}
 		if err := p.Ask(t.Context(), w.byName(), clusterrestore.AskOptions{}); err != nil {
 			t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
@@ -227,7 +228,7 @@ func Rollback(ctx context.Context, f *Found, nodes Nodes, o Options) (*Result, e
 		return nil, hint.New(fmt.Errorf("%w: clients may have been served from the new data", workflow.ErrCommitted), "%s", next)
 	}
 	if f.Finished() {
-		return nil, fmt.Errorf("%w: run %s is rolled back on all nodes", noderestore.ErrFinished, f.Run)
+		return nil, fmt.Errorf("%w: run %s is rolled back on all nodes", noderun.ErrFinished, f.Run)
 	}
 
 	d := f.driver(nodes, o)

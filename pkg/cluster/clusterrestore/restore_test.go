@@ -12,8 +12,9 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
@@ -42,9 +43,9 @@ const (
 )
 
 // at calls a function when a node reaches a step.
-func at(node, step string, do func()) func(clusterrestore.Status) {
+func at(node, step string, do func()) func(nodeapi.RunStatus) {
 	done := false
-	return func(s clusterrestore.Status) {
+	return func(s nodeapi.RunStatus) {
 		if !done && s.Node == node && s.Phase+"/"+s.Step == step && s.Event == "intent" {
 			done = true
 			do()
@@ -124,7 +125,7 @@ func TestConnectionLost(t *testing.T) {
 				if err != nil || w.outcomes() != allComplete {
 					t.Errorf("nodes are %s: %v", w.outcomes(), err)
 				}
-				if r != nil && !slices.ContainsFunc(r.Nodes, func(s clusterrestore.Status) bool { return s.Node == "cp2" && s.Outcome == "complete" }) {
+				if r != nil && !slices.ContainsFunc(r.Nodes, func(s nodeapi.RunStatus) bool { return s.Node == "cp2" && s.Outcome == "complete" }) {
 					t.Errorf("cp2 is not known to be complete: %+v", r.Nodes)
 				}
 			})
@@ -398,7 +399,7 @@ func TestFewerPhases(t *testing.T) {
 func TestSnapshotOnlyForMembers(t *testing.T) {
 	t.Parallel()
 	plan := testPlan(t)
-	plan.Nodes["cp3"] = noderestore.Part{Member: "cp3", Folder: "/etc/kubernetes/manifests"}
+	plan.Nodes["cp3"] = noderun.Part{Member: "cp3", Folder: "/etc/kubernetes/manifests"}
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld("cp1", "cp2", "cp3")
 		w.node("cp3").lacks = []string{"cutover"}

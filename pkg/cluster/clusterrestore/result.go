@@ -19,16 +19,16 @@ import (
 
 // Result is the result of a restore.
 type Result struct {
-	Run     string    `json:"run"`
-	Nodes   []Status  `json:"nodes"`
-	Stopped time.Time `json:"stopped,omitzero"` // when the first control plane was stopped
-	Ready   time.Time `json:"ready,omitzero"`   // when the first API server was ready again
+	Run     string              `json:"run"`
+	Nodes   []nodeapi.RunStatus `json:"nodes"`
+	Stopped time.Time           `json:"stopped,omitzero"` // when the first control plane was stopped
+	Ready   time.Time           `json:"ready,omitzero"`   // when the first API server was ready again
 
 	Downgrade string `json:"downgrade,omitempty"` // version of Kubernetes to which the run takes the control plane back
 }
 
 func (d *driver) result() *Result {
-	r := &Result{Run: d.run, Nodes: []Status{}, Downgrade: d.downgrade}
+	r := &Result{Run: d.run, Nodes: []nodeapi.RunStatus{}, Downgrade: d.downgrade}
 	for _, name := range d.names {
 		s := d.Status[name]
 		r.Nodes = append(r.Nodes, *s)
@@ -115,7 +115,7 @@ func (r *Result) words() string {
 
 // nextStep returns the hint for a restore after which the nodes are in different states.
 func (d *driver) nextStep(r *Result) string {
-	committed := slices.ContainsFunc(r.Nodes, func(s Status) bool { return s.Committed || s.Outcome == string(journal.Complete) })
+	committed := slices.ContainsFunc(r.Nodes, func(s nodeapi.RunStatus) bool { return s.Committed || s.Outcome == string(journal.Complete) })
 	var steps, remedies []string
 	unfinished := false
 	for _, s := range r.Nodes {

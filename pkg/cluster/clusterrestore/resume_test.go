@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
@@ -34,7 +35,7 @@ func (w *world) begin(t *testing.T, plan *clusterrestore.Plan, node, step string
 	gone := make(chan struct{})
 	go func() {
 		p := &progress{}
-		p.on = func(s clusterrestore.Status) {
+		p.on = func(s nodeapi.RunStatus) {
 			if s.Node == node && s.Still {
 				close(gone)
 				runtime.Goexit()

@@ -9,7 +9,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
@@ -28,7 +28,7 @@ func restoredByHand(t *testing.T) clusterrestore.Request {
 	kit.Must(t, fixture.Write(file, fixture.Options{Keys: 60, Bytes: 100_000, UID: "1"}))
 
 	s := &topology.Split{}
-	request := clusterrestore.Request{Snapshot: file, Nodes: reports(), Split: s, Destroyed: []string{"m0"}, Now: time.Now()}
+	request := clusterrestore.Request{File: openFile(t, file), Nodes: reports(), Split: s, Destroyed: []string{"m0"}, Now: time.Now()}
 	for i, name := range []string{"cp1", "cp2", "cp3"} {
 		reached := []int64{1000, 2000, highest}[i]
 		r := request.Nodes[name]
@@ -60,7 +60,7 @@ func TestSeveralClusters(t *testing.T) {
 	kit.Must(t, p.CheckUnchanged(request))
 
 	d.OldClusters = nil
-	if err := p.CheckUnchanged(request); !errors.Is(err, noderestore.ErrChanged) {
+	if err := p.CheckUnchanged(request); !errors.Is(err, noderun.ErrChanged) {
 		t.Errorf("a plan from before the split: %v", err)
 	}
 }

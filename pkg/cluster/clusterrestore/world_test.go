@@ -17,8 +17,10 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 )
 
 // world simulates three nodes with journals in memory, to test the workstation with failures in any step.
@@ -379,13 +381,13 @@ func (n *node) plan(c transport.Command) error {
 	}
 	plan.Node = part(n.name)
 	if n.pinned != "" || slices.Contains(c.Args, "--data-dir-mode=swap") {
-		plan.Node.Mode, plan.Node.Why = noderestore.ModeSwap, n.pinned
+		plan.Node.Mode, plan.Node.Why = noderun.ModeSwap, n.pinned
 	}
 	return n.say(c, plan)
 }
 
-func part(name string) noderestore.Part {
-	return noderestore.Part{Member: name, Mode: noderestore.ModeManifest, OldData: "/var/lib/etcd", NewData: "/var/lib/etcd-new", Folder: "/etc/kubernetes/manifests"}
+func part(name string) noderun.Part {
+	return noderun.Part{Member: name, Mode: noderun.ModeManifest, OldData: "/var/lib/etcd", NewData: "/var/lib/etcd-new", Folder: "/etc/kubernetes/manifests"}
 }
 
 func (n *node) tell(c transport.Command, word, _ string) error {
@@ -488,14 +490,14 @@ func (n *node) follow(ctx context.Context, c transport.Command) error {
 type progress struct {
 	mu    sync.Mutex
 	lines []string
-	on    func(clusterrestore.Status) // called when the status of a node changes
+	on    func(nodeapi.RunStatus) // called when the status of a node changes
 }
 
 func (p *progress) Sent(node string, done, size int64) {}
 func (p *progress) Phase(name string)                  { p.note("phase " + name) }
 func (p *progress) Warn(err error)                     { p.note("warning " + err.Error()) }
 
-func (p *progress) Node(s clusterrestore.Status) {
+func (p *progress) Node(s nodeapi.RunStatus) {
 	p.note(s.Node + " " + s.Phase + "/" + s.Step + " " + s.Event + " " + s.Outcome)
 	if p.on != nil {
 		p.on(s)
@@ -526,7 +528,7 @@ func testPlan(t testing.TB) *clusterrestore.Plan {
 		t.Fatal(err)
 	}
 	d.ClusterID = fmt.Sprintf("%x", cluster.ID)
-	p := &clusterrestore.Plan{APIVersion: clusterrestore.APIVersion, Kind: clusterrestore.Kind, Decision: d, Nodes: map[string]noderestore.Part{}}
+	p := &clusterrestore.Plan{APIVersion: clusterrestore.APIVersion, Kind: clusterrestore.Kind, Decision: d, Nodes: map[string]noderun.Part{}}
 	for _, name := range []string{"cp1", "cp2", "cp3"} {
 		p.Nodes[name] = part(name)
 	}

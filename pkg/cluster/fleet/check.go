@@ -149,11 +149,8 @@ func (n *Nodes) FactsForPlan(ctx context.Context, run string) ([]proof.Facts, er
 	return facts, linkLost(errs)
 }
 
-// Values of lister that are not the index of a node.
-const (
-	noNode    = -1
-	everyNode = -2
-)
+// noNode is the value of lister if no node lists the Nodes.
+const noNode = -1
 
 // facts asks all nodes simultaneously. Only the node with the index lister lists the Nodes.
 func (n *Nodes) facts(ctx context.Context, run string, lister int) ([]proof.Facts, []error) {
@@ -162,7 +159,7 @@ func (n *Nodes) facts(ctx context.Context, run string, lister int) ([]proof.Fact
 	var all sync.WaitGroup
 	for i, node := range n.All {
 		all.Go(func() {
-			facts[i], errs[i] = factsOf(ctx, node, nodeapi.FactsRequest{Run: run, SkipNodes: lister != i && lister != everyNode})
+			facts[i], errs[i] = factsOf(ctx, node, nodeapi.FactsRequest{Run: run, SkipNodes: lister != i})
 		})
 	}
 	all.Wait()

@@ -96,7 +96,7 @@ func (silent) Run(ctx context.Context, _ transport.Command) error {
 }
 
 // Repeated checks let the members hash their data only until the hashes are equal.
-func TestCheckerHashesOnce(t *testing.T) {
+func TestRoundsHashesOnce(t *testing.T) {
 	t.Parallel()
 	hashed := 0
 	node := func(name, id string) *fleettest.Node {
@@ -109,9 +109,9 @@ func TestCheckerHashesOnce(t *testing.T) {
 			return f, nil
 		}}
 	}
-	check := fleettest.New(node("cp1", "a1"), node("cp2", "a2")).Checker("", proof.Scope{})
+	rounds := fleettest.New(node("cp1", "a1"), node("cp2", "a2")).Rounds("")
 	for round, want := range []int{2, 4, 4, 4} {
-		report, err := check(t.Context())
+		report, err := rounds.Check(t.Context(), proof.Scope{})
 		if err != nil || hashed != want || (report.Err() == nil) != (round > 0) {
 			t.Fatalf("round %d: %d hashes, want %d: %v, %+v", round, hashed, want, err, report)
 		}
@@ -119,7 +119,7 @@ func TestCheckerHashesOnce(t *testing.T) {
 }
 
 // One node lists the Nodes in each round, and a member that is down does not make the other one hash again.
-func TestCheckerWithNodeDown(t *testing.T) {
+func TestRoundsWithNodeDown(t *testing.T) {
 	t.Parallel()
 	hashed, listed := 0, 0
 	down := &fleettest.Node{Host: "cp1", Answer: func([]string) (any, error) { return nil, errors.New("down") }}

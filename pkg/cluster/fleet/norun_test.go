@@ -25,9 +25,6 @@ func TestNoAnswerIsNotNoRun(t *testing.T) {
 		"one does not answer": {&fleet.Nodes{All: []transport.Node{empty, silent}}, false},
 		"one has no login":    {&fleet.Nodes{All: []transport.Node{empty}, Failed: []fleet.Unreached{{Name: "cp2", Err: transport.ErrConnection}}}, false},
 	} {
-		if facts := c.nodes.Facts(t.Context(), "run"); len(facts) != len(c.nodes.All) {
-			t.Errorf("%s: the facts of %d nodes", name, len(facts))
-		}
 		_, checked := c.nodes.Check(t.Context(), "run", proof.Scope{})
 		_, listed := c.nodes.LastRestore(t.Context())
 		for _, err := range []error{checked, listed} {

@@ -17,7 +17,7 @@ var summaries = map[string]string{
 	origin:      "the backup does not match this cluster",
 	recent:      "the backup is not up to date",
 	checks:      "the preflight checks fail",
-	downgrade:   "the backup cannot be used for a downgrade",
+	downgrading: "the backup cannot be used for a downgrade",
 	elsewhere:   "the backup is stored on a node",
 	authorities: "the PKI backup is missing, outdated or unreadable",
 	secrets:     "encrypted objects cannot be decrypted",

@@ -63,7 +63,7 @@ func (f *Facts) disasters() []disaster {
 		member,
 		quorum,
 		{"data", "All data lost", true, restore, age, restoreTime, f.dataLossSteps},
-		{Upgrade, "Upgrade failed", true, slices.Concat(restore, []string{downgrade}), age, restoreTime, f.downgradeSteps},
+		{Upgrade, "Upgrade failed", true, slices.Concat(restore, []string{downgrading}), age, restoreTime, f.downgradeSteps},
 		{"machines", "All machines lost", true, machines, outsideAge, time.Duration(len(f.Plane.Nodes))*rebuildTime + read + upload, f.rebuildSteps},
 		{"store", "Backup storage lost", true, []string{backup, origin, secondCopy}, f.age(f.Copy.Until), installTime + f.Copy.Took, f.storeSteps},
 	}

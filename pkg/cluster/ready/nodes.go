@@ -13,7 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/host/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 )
 
@@ -199,8 +199,8 @@ func (f *Facts) downgrade() Preparation {
 		return unknown("only kubeadm's static pods can be downgraded automatically, and a manual downgrade is not tested")
 	case f.Plan == nil:
 		return unknown("the restore could not be planned; see %q above", checks)
-	case errors.Is(f.DowngradeErr, noderestore.ErrDowngrade):
-		return f.save(failed(f.DowngradeErr, noderestore.ErrDowngrade))
+	case errors.Is(f.DowngradeErr, downgrade.ErrRefused):
+		return f.save(failed(f.DowngradeErr, downgrade.ErrRefused))
 	case f.DowngradeErr != nil:
 		return failed(f.DowngradeErr)
 	}

@@ -21,7 +21,7 @@ const (
 	origin      = "origin"
 	recent      = "recent"
 	checks      = "preflight"
-	downgrade   = "downgrade"
+	downgrading = "downgrade"
 	elsewhere   = "elsewhere"
 	authorities = "authorities"
 	secrets     = "secrets"
@@ -55,7 +55,7 @@ func (f *Facts) preparations() []preparation {
 		{origin, read, f.origin},
 		{recent, read, f.recent},
 		{checks, read, f.preflight},
-		{downgrade, read, f.downgrade},
+		{downgrading, read, f.downgrade},
 		{elsewhere, read, f.elsewhere},
 		{authorities, read && kubernetes, f.authorities},
 		{secrets, read && kubernetes, f.secrets},

@@ -19,10 +19,11 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/host/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/archivepods"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/contents"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
@@ -70,7 +71,7 @@ func prepared(t *testing.T, size int, change func(*topology.Input)) *Facts {
 
 func checked(results ...preflight.Result) *clusterrestore.Plan {
 	return &clusterrestore.Plan{
-		Nodes: map[string]noderestore.Part{"cp1": {}}, Checks: map[string]*preflight.Report{"cp1": {Results: results}},
+		Nodes: map[string]noderun.Part{"cp1": {}}, Checks: map[string]*preflight.Report{"cp1": {Results: results}},
 		Estimates: clusterrestore.Estimates{DowntimeSeconds: 30},
 	}
 }
@@ -163,7 +164,7 @@ func TestAnswers(t *testing.T) {
 			facts: func(f *Facts) { f.Request.Backup, f.Plan, f.PlanErr = archiveURL, nil, clusterrestore.ErrNodes },
 			want:  "api-server? ssh? members? origin? preflight? downgrade? authorities? rebuild? > object? member? quorum? data? upgrade? machines? store?",
 		},
-		"during an upgrade": {facts: func(f *Facts) { f.DowngradeErr = noderestore.ErrDowngrade }, want: "downgrade! > upgrade!"},
+		"during an upgrade": {facts: func(f *Facts) { f.DowngradeErr = downgrade.ErrRefused }, want: "downgrade! > upgrade!"},
 		"run on a node":     {facts: func(f *Facts) { f.Hostname = "CP2" }, want: "elsewhere? > machines?"},
 		"on the disk of etcd": {
 			nodes: eachReport(func(r *topology.Report) { r.Archiver.Risks = []bucket.Risk{{Kind: disk.RiskShared, Text: "shared"}} }), want: "elsewhere! > machines!",

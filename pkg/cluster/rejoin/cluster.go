@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
 )
 
@@ -28,11 +28,11 @@ func chooseCluster(f fleet.Workstation, plane *topology.ControlPlane, name strin
 	case fleet.Managed(plane):
 		return "", hint.New(plane.Check(), "let the distribution add the member again, as its documentation describes")
 	case own.Role != nil && !own.Role.Etcd:
-		return "", hint.New(fmt.Errorf("%w: %s runs no etcd: its API server uses etcd on other hosts", noderejoin.ErrNode, name), "name one of these hosts")
+		return "", hint.New(fmt.Errorf("%w: %s runs no etcd: its API server uses etcd on other hosts", safety.ErrNode, name), "name one of these hosts")
 	case v.State == topology.StateLost:
-		return "", hint.New(fmt.Errorf("%w: there is nothing to join: %s", noderejoin.ErrCluster, v.Message), "show the next steps: %s", hint.Plugin("status").For(f))
+		return "", hint.New(fmt.Errorf("%w: there is nothing to join: %s", safety.ErrCluster, v.Message), "show the next steps: %s", hint.Plugin("status").For(f))
 	case v.State == topology.StateSplit && (plane.ClusterID == "" || hasRightData):
-		return "", hint.New(fmt.Errorf("%w: %s is not the node to rejoin: %s", noderejoin.ErrCluster, name, v.Message), "show the next steps: %s", hint.Plugin("status").For(f))
+		return "", hint.New(fmt.Errorf("%w: %s is not the node to rejoin: %s", safety.ErrCluster, name, v.Message), "show the next steps: %s", hint.Plugin("status").For(f))
 	}
 	return plane.ClusterID, nil
 }
@@ -65,7 +65,7 @@ func checkPeerURLs(plane *topology.ControlPlane, others []proof.Facts) error {
 			continue
 		}
 		if m := f.Etcd.Members[0]; slices.Contains(m.Peers, "http://localhost:2380") && !slices.Equal(m.Peers, n.Member.PeerURLs) {
-			return hint.New(fmt.Errorf("%w: it cannot reach %s at the peer URL in the member list, %s", noderejoin.ErrNode, n.Name, m.Peers[0]),
+			return hint.New(fmt.Errorf("%w: it cannot reach %s at the peer URL in the member list, %s", safety.ErrNode, n.Name, m.Peers[0]),
 				"on %s, run etcdctl with its certificates and these arguments: member update %s --peer-urls %s",
 				n.Name, hint.Path(m.ID), hint.Path(strings.Join(n.Member.PeerURLs, ",")))
 		}
@@ -100,9 +100,9 @@ func newJob(w fleet.Workstation, r Request, others []proof.Facts) (nodeapi.Rejoi
 
 	switch {
 	case len(job.Endpoints) == 0:
-		return job, hint.New(fmt.Errorf("%w: none of the other nodes has a healthy etcd", noderejoin.ErrCluster), "see what to do: %s", hint.Plugin("status").For(w))
+		return job, hint.New(fmt.Errorf("%w: none of the other nodes has a healthy etcd", safety.ErrCluster), "see what to do: %s", hint.Plugin("status").For(w))
 	case len(clusters) > 1:
-		return job, hint.New(fmt.Errorf("%w: the other nodes serve several clusters: %s", noderejoin.ErrCluster, strings.Join(clusters, ", ")),
+		return job, hint.New(fmt.Errorf("%w: the other nodes serve several clusters: %s", safety.ErrCluster, strings.Join(clusters, ", ")),
 			"name the right one: --cluster-id ID")
 	}
 	job.ClusterID = clusters[0]

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
@@ -73,7 +74,7 @@ func NewPlan(ctx context.Context, f *fleet.Fleet, r Request) (*Plan, error) {
 		return nil, err
 	}
 	if err := plane.CheckNotForced(); err != nil {
-		return nil, fmt.Errorf("%w: %w", noderejoin.ErrNode, err)
+		return nil, fmt.Errorf("%w: %w", safety.ErrNode, err)
 	}
 
 	if r.ClusterID == "" {
@@ -157,7 +158,7 @@ func (p *Plan) findUnfinished(ctx context.Context) error {
 	case r == nil || r.Finished(): // it has ended since the node reported its facts
 		return nil
 	case !r.IsA(noderejoin.Kind):
-		return hint.New(fmt.Errorf("%w: a restore of %s is not finished: run %s", noderejoin.ErrNode, p.request.Node, r.Name),
+		return hint.New(fmt.Errorf("%w: a restore of %s is not finished: run %s", safety.ErrNode, p.request.Node, r.Name),
 			"finish it first, which may solve the problem: %s", hint.Plugin("resume").For(p.fleet))
 	}
 	p.Unfinished = r

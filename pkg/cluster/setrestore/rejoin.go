@@ -19,7 +19,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/statefulset"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/run/nodevolume"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
@@ -67,7 +66,7 @@ func NewRejoin(ctx context.Context, f *fleet.Fleet, r RejoinRequest) (*Rejoin, e
 	}
 	target := plane.Node(r.Pod)
 	if target.Report == nil {
-		return nil, fmt.Errorf("%w: %s: %s", noderejoin.ErrNode, r.Pod, target.Error)
+		return nil, fmt.Errorf("%w: %s: %s", safety.ErrNode, r.Pod, target.Error)
 	}
 
 	id := notation.RandomRunID(time.Now())

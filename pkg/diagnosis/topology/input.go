@@ -173,15 +173,6 @@ const (
 	podSelector       = "component in (etcd,kube-apiserver),tier=control-plane"
 )
 
-// Ask calls AskControlPlane and AskKubelets.
-func Ask(ctx context.Context, server string, client kubernetes.Interface) (*Kubernetes, error) {
-	k, err := AskControlPlane(ctx, server, client)
-	if err == nil {
-		k.AskKubelets(ctx, client)
-	}
-	return k, err
-}
-
 // AskControlPlane asks an API server about the control plane. It returns an error only if the nodes cannot be
 // listed. Other errors are stored in Errors.
 func AskControlPlane(ctx context.Context, server string, client kubernetes.Interface) (*Kubernetes, error) {

@@ -10,6 +10,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 )
 
 // plan gives the nodes to the checks of the real command plan, with the flags that status prints for step s of the
@@ -26,7 +27,7 @@ func plan(t *testing.T, nodes topology.Input, advised *topology.ControlPlane, s 
 		return err
 	}
 	request := clusterrestore.Request{Nodes: map[string]topology.Report{}, Split: c.Split()}
-	p := clusterrestore.Plan{Nodes: map[string]noderestore.Part{}, Decision: noderestore.Decision{
+	p := clusterrestore.Plan{Nodes: map[string]noderun.Part{}, Decision: noderestore.Decision{
 		InitialCluster: c.InitialCluster(), Token: "token", Revision: math.MaxInt64, Destroyed: destroyed,
 	}}
 	if request.Split != nil {
@@ -42,7 +43,7 @@ func plan(t *testing.T, nodes topology.Input, advised *topology.ControlPlane, s 
 		if name := cmp.Or(n.Report.Etcd.Name, n.Name); n.Excluded {
 			request.Others = append(request.Others, *n.Report)
 		} else {
-			request.Nodes[name], p.Nodes[name] = *n.Report, noderestore.Part{}
+			request.Nodes[name], p.Nodes[name] = *n.Report, noderun.Part{}
 		}
 	}
 	return p.CheckUnchanged(request)

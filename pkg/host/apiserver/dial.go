@@ -128,15 +128,6 @@ func unusable(kubeconfig string, why error) error {
 	return hint.Default(fmt.Errorf("%w: %s: %w", ErrCredentials, kubeconfig, why), "%s", hintsFor(kubeconfig).renewal())
 }
 
-// ServerOf returns the URL in a kubeconfig.
-func ServerOf(kubeconfig string) (string, error) {
-	cfg, err := load(kubeconfig, "")
-	if err != nil {
-		return "", err
-	}
-	return cfg.Host, nil
-}
-
 // load reads a kubeconfig and the files that it refers to.
 func load(kubeconfig, server string) (*rest.Config, error) {
 	if err := bounded.Check(kubeconfig, bounded.Kubeconfig); err != nil {

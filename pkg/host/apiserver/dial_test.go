@@ -58,10 +58,10 @@ func TestWhichServer(t *testing.T) {
 	t.Parallel()
 	a := newAuthority(t)
 	balancer := a.kubeconfig(t, "https://10.0.0.1:6443")
-	if got, err := apiserver.ServerOf(balancer); err != nil || got != "https://10.0.0.1:6443" {
-		t.Errorf("got %q, %v", got, err)
+	if got := dialTo(t, balancer, patient()).Server(); got != "https://10.0.0.1:6443" {
+		t.Errorf("got %q", got)
 	}
-	if _, err := apiserver.ServerOf(write(t, "?")); !errors.Is(err, apiserver.ErrCredentials) {
+	if _, err := apiserver.Dial(write(t, "?"), apiserver.Options{}); !errors.Is(err, apiserver.ErrCredentials) {
 		t.Errorf("got %v", err)
 	}
 
@@ -81,7 +81,7 @@ func TestWhichServer(t *testing.T) {
 			t.Errorf("%s: got %v", wrong, err)
 		}
 	}
-	if _, err := apiserver.ServerOf(a.kubeconfig(t, "http://10.0.0.1:8080")); !errors.Is(err, apiserver.ErrAddress) {
+	if _, err := apiserver.Dial(a.kubeconfig(t, "http://10.0.0.1:8080"), apiserver.Options{}); !errors.Is(err, apiserver.ErrAddress) {
 		t.Errorf("without TLS: got %v", err)
 	}
 }

@@ -26,20 +26,6 @@ type Lease struct {
 	Renewed time.Time `json:"renewed"` // by the clock of the holder
 }
 
-// Controllers returns the leases of the active controller manager and the active scheduler, on whichever
-// nodes they run. It only finds leases with the default names: see Leader.
-func (c *Client) Controllers(ctx context.Context) ([]Lease, error) {
-	var leases []Lease
-	for _, name := range nodesetup.Controllers() {
-		lease, err := c.Leader(ctx, nodesetup.DefaultElection(name))
-		if err != nil {
-			return nil, err
-		}
-		leases = append(leases, lease)
-	}
-	return leases, nil
-}
-
 // Leader returns the lease of an election.
 func (c *Client) Leader(ctx context.Context, e nodesetup.Election) (Lease, error) {
 	request, cancel := c.short(ctx)
@@ -49,16 +35,6 @@ func (c *Client) Leader(ctx context.Context, e nodesetup.Election) (Lease, error
 		return Lease{}, c.explain(ctx, "lease of "+e.Component, err)
 	}
 	return leaseOf(lease), nil
-}
-
-// ReplaceControllers calls ReplaceLeader for the default elections of the controller manager and the scheduler.
-func (c *Client) ReplaceControllers(ctx context.Context, since time.Time) error {
-	for _, name := range nodesetup.Controllers() {
-		if err := c.ReplaceLeader(ctx, nodesetup.DefaultElection(name), since); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // ReplaceLeader lets a new controller act immediately if the old one no longer exists. It removes the lease of an
@@ -251,11 +227,6 @@ func (p Pod) Ended() bool {
 	return p.Phase == string(corev1.PodSucceeded) || p.Phase == string(corev1.PodFailed)
 }
 
-// Labelled returns the pods in all namespaces that match a label selector. The API server reads all pods for that.
-func (c *Client) Labelled(ctx context.Context, selector string) ([]Pod, error) {
-	return c.pods(ctx, metav1.NamespaceAll, selector)
-}
-
 // SystemPods returns the pods in kube-system that match a label selector.
 func (c *Client) SystemPods(ctx context.Context, selector string) ([]Pod, error) {
 	return c.pods(ctx, metav1.NamespaceSystem, selector)
@@ -286,13 +257,9 @@ const Helpers = "app.kubernetes.io/name=etcd-restore,app.kubernetes.io/component
 const agents = "app.kubernetes.io/name=etcd-restore,app.kubernetes.io/component=agent"
 
 // RemoveHelpers deletes the helper pods and the mirror pods of jobs that were created before the given time.
-func (c *Client) RemoveHelpers(ctx context.Context, before time.Time) error {
-	return c.RemoveOtherHelpers(ctx, before, nil)
-}
-
-// RemoveOtherHelpers is like RemoveHelpers, but keeps the pods whose names are in inUse, unless they have ended or are
+// It keeps the pods whose names are in inUse, unless they have ended or are
 // being deleted.
-func (c *Client) RemoveOtherHelpers(ctx context.Context, before time.Time, inUse map[string]bool) error {
+func (c *Client) RemoveHelpers(ctx context.Context, before time.Time, inUse map[string]bool) error {
 	var errs []error
 	for _, selector := range []string{Helpers, agents} {
 		pods, err := c.SystemPods(ctx, selector)

@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/host/apiserver"
 )
 
@@ -51,7 +52,7 @@ func TestRemoveHelpers(t *testing.T) {
 			refuse(w, 404, metav1.StatusReasonNotFound)
 		}
 	}))
-	if err := c.RemoveOtherHelpers(t.Context(), begun, map[string]bool{"used": true, "ended": true, "terminating": true}); err != nil {
+	if err := c.RemoveHelpers(t.Context(), begun, map[string]bool{"used": true, "ended": true, "terminating": true}); err != nil {
 		t.Error(err)
 	}
 	if !slices.Equal(deleted, []string{"old", "ended", "terminating", "earlier-job"}) {
@@ -80,8 +81,10 @@ func TestReplaceControllers(t *testing.T) {
 			Spec: coordinationv1.LeaseSpec{RenewTime: &renewed},
 		})
 	}))
-	if err := c.ReplaceControllers(t.Context(), begun); err != nil {
-		t.Error(err)
+	for _, name := range nodesetup.Controllers() {
+		if err := c.ReplaceLeader(t.Context(), nodesetup.DefaultElection(name), begun); err != nil {
+			t.Error(err)
+		}
 	}
 	if !slices.Equal(deleted, []string{"kube-controller-manager"}) {
 		t.Errorf("deleted %q", deleted)

@@ -73,21 +73,6 @@ func (n *Node) TakeOutOf(old *Node, p Pod) error {
 	return n.TakeOut(p)
 }
 
-// CheckOut returns ErrManifest if one of the pods is enabled. Another program, such as configuration
-// management, may have restored its manifest.
-func (n *Node) CheckOut(pods ...Pod) error {
-	for _, p := range pods {
-		in, err := n.Where(p)
-		if err == nil && in {
-			err = fmt.Errorf("%w: the manifest of %s is in the kubelet's directory again", ErrManifest, p.Component)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // locate is like Where, but first removes an identical copy from the kubelet's directory.
 func (n *Node) locate(p Pod) (in bool, err error) {
 	if err := n.removeCopy(p); err != nil {

@@ -61,8 +61,6 @@ func (p Pod) Alive() bool {
 // Filter selects pods. Empty fields match all pods.
 type Filter struct {
 	Namespace string
-	Name      string
-	UID       string
 	Static    bool // only static pods
 }
 
@@ -119,10 +117,7 @@ func (r *Runtime) Pods(ctx context.Context, f Filter) ([]Pod, error) {
 }
 
 func (f Filter) fits(m *runtime.PodSandboxMetadata) bool {
-	byNamespace := f.Namespace == "" || f.Namespace == m.GetNamespace()
-	byName := f.Name == "" || f.Name == m.GetName()
-	byUID := f.UID == "" || f.UID == m.GetUid()
-	return byNamespace && byName && byUID
+	return f.Namespace == "" || f.Namespace == m.GetNamespace()
 }
 
 // container combines a container from the list with its status, which has more details. They are missing if

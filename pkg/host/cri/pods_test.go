@@ -59,15 +59,11 @@ func TestPods(t *testing.T) {
 		filter cri.Filter
 		want   []cri.Pod
 	}{
-		"all":                 {cri.Filter{}, []cri.Pod{newest, api, other, oldest, bare}},
-		"static":              {cri.Filter{Static: true}, []cri.Pod{newest, other, oldest}},
-		"by name":             {cri.Filter{Name: "etcd-backup-x"}, []cri.Pod{api}},
-		"by namespace":        {cri.Filter{Namespace: "other"}, []cri.Pod{other}},
-		"by UID":              {cri.Filter{UID: "uid-bare-cp1"}, []cri.Pod{bare}},
-		"several fields":      {cri.Filter{Namespace: "kube-system", Name: "etcd-cp1", Static: true}, []cri.Pod{newest, oldest}},
-		"no match":            {cri.Filter{Name: "etcd"}, nil},
-		"not static":          {cri.Filter{Static: true, Name: "etcd-backup-x"}, nil},
-		"static, unknown UID": {cri.Filter{Static: true, UID: "uid"}, nil},
+		"all":            {cri.Filter{}, []cri.Pod{newest, api, other, oldest, bare}},
+		"static":         {cri.Filter{Static: true}, []cri.Pod{newest, other, oldest}},
+		"by namespace":   {cri.Filter{Namespace: "other"}, []cri.Pod{other}},
+		"several fields": {cri.Filter{Namespace: "kube-system", Static: true}, []cri.Pod{newest, oldest}},
+		"no match":       {cri.Filter{Namespace: "kube"}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -21,12 +21,8 @@ import (
 	runtime "k8s.io/cri-api/pkg/apis/runtime/v1"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 )
-
-// DefaultEndpoint is kubeadm's default endpoint of containerd.
-const DefaultEndpoint = nodesetup.DefaultRuntimeEndpoint
 
 var (
 	// ErrUnreachable is returned if no runtime answers at the socket.

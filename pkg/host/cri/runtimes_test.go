@@ -29,7 +29,7 @@ func TestPodsOfOtherRuntimes(t *testing.T) {
 		status:     map[string]*runtime.ContainerStatus{"c": {State: etcd.GetState(), Image: &runtime.ImageSpec{Image: image}}},
 	})
 
-	pods, err := r.Pods(t.Context(), cri.Filter{Name: "etcd-cp1"})
+	pods, err := r.Pods(t.Context(), cri.Filter{})
 	kit.Must(t, err)
 	if len(pods) != 2 || pods[0].ID != "second" {
 		t.Fatalf("got %+v", pods)

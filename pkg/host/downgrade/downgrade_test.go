@@ -117,7 +117,7 @@ func (f files) past(t *testing.T, objects ...fixture.Value) *Past {
 	path := filepath.Join(t.TempDir(), "snapshot.db")
 	objects = append([]fixture.Value{{Key: "/registry/configmaps/kube-system/kubeadm-config", Value: value}}, objects...)
 	kit.Must(t, fixture.Write(path, fixture.Options{Keys: 10, Bytes: 10_000, Also: objects}))
-	file, err := snapshot.Open(path)
+	file, err := snapshot.OpenContext(t.Context(), path)
 	kit.Must(t, err)
 	defer file.Close()
 	p, err := Read(t.Context(), file)

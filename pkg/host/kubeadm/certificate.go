@@ -131,9 +131,6 @@ func (c *Certificate) Covers(host string) error {
 	return nil
 }
 
-// SameVersion is a flag for kubeadm init. Without it, kubeadm looks up the newest Kubernetes on the internet.
-const SameVersion = `--kubernetes-version "$(kubeadm version -o short)"`
-
 // Renewal returns a hint with the command that renews the certificate.
 func (c *Certificate) Renewal() string {
 	command, note, _ := c.renewal()

@@ -21,14 +21,3 @@ func TestEtcdctlWaits(t *testing.T) {
 		}
 	}
 }
-
-// The released function has no node, so it uses kubeadm's paths.
-func TestNewKubeletClientHasDefaults(t *testing.T) {
-	t.Parallel()
-	for cert, edits := range map[string]bool{"/etc/kubernetes/kubelet.conf": true, "/var/lib/kubelet/pki/kubelet-client-current.pem": false} {
-		command := kubeadm.NewKubeletClient("system:node:cp1", cert)
-		if !strings.Contains(command, "/var/lib/kubelet/pki/kubelet-client-current.pem") || strings.Contains(command, "kubelet.conf") != edits {
-			t.Errorf("for %s: %s", cert, command)
-		}
-	}
-}

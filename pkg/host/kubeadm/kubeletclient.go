@@ -12,20 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 )
 
-// RotateKubelet is a command after which kubelet.conf names the file with the certificate that the kubelet
-// renews, instead of containing a certificate. Until then, the kubelet must have used the latter.
-// It is for a kubelet with kubeadm's default paths.
-const RotateKubelet = `sed -i 's|\(client-[a-z]*\)-data: .*|\1: ` + nodesetup.DefaultKubeletCerts + `/kubelet-client-current.pem|' ` + nodesetup.DefaultKubeletKubeconfig
-
 const kubeletClient = "kubelet-client"
-
-// NewKubeletClient returns a command that creates a new certificate for a user, in the place of the one that the
-// kubelet renews. It is needed if that certificate has expired or is missing: then neither the kubelet nor
-// kubeadm can renew it. cert is the file that the kubelet uses now.
-// It is for a kubelet with kubeadm's default paths.
-func NewKubeletClient(user, cert string) string {
-	return nodesetup.Default().NewKubeletClient(user, filepath.Base(cert) == "kubelet.conf")
-}
 
 // kubeletFiles returns the files of the certificate that the kubelet's kubeconfig names or contains. Without a valid one
 // there, the kubelet does not start, even if it has renewed its certificate elsewhere.

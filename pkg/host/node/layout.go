@@ -11,10 +11,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 )
 
-// ErrManaged is returned for an etcd that this program must not stop or restore, because it is not started
-// by a manifest or a unit of a control plane.
-var ErrManaged = layout.ErrManaged
-
 // errNoEtcd is the error of etcd on machines whose distribution uses another database.
 var errNoEtcd = errors.New("no etcd runs here")
 
@@ -120,7 +116,7 @@ func (f *Facts) Managed() error {
 	}
 	switch f.Layout.Name {
 	case layout.Unknown:
-		return hint.New(fmt.Errorf("%w: %s shows a control plane, but no known manifest or unit starts it", ErrManaged, f.Layout.Sign), "find out what starts it, stop it there, and restore its data: %s", hint.SnapshotX("restore", "SNAPSHOT"))
+		return hint.New(fmt.Errorf("%w: %s shows a control plane, but no known manifest or unit starts it", layout.ErrManaged, f.Layout.Sign), "find out what starts it, stop it there, and restore its data: %s", hint.SnapshotX("restore", "SNAPSHOT"))
 	}
 	return nil
 }

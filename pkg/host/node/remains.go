@@ -70,7 +70,7 @@ func isDamage(err error) bool {
 
 // checkStructure checks a database without its log.
 func checkStructure(ctx context.Context, path string) error {
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(ctx, path)
 	if err != nil {
 		return err
 	}

@@ -52,12 +52,6 @@ func (v Value) Text() (string, bool) {
 	return text, is
 }
 
-// Bool returns the value if it is true or false.
-func (v Value) Bool() (value, ok bool) {
-	value, ok = v.data.(bool)
-	return value, ok
-}
-
 // Int returns the value if it is an integer.
 func (v Value) Int() (int64, bool) {
 	switch n := v.data.(type) {

@@ -31,7 +31,7 @@ func describe(t *testing.T, values ...fixture.Value) []string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "s.db")
 	kit.Must(t, fixture.Write(path, fixture.Options{Also: values}))
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(t.Context(), path)
 	kit.Must(t, err)
 	defer f.Close()
 	view, err := f.Keyspace()

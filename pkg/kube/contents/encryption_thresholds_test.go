@@ -37,7 +37,7 @@ func TestSamplesOfLargeValues(t *testing.T) {
 		}
 		path := filepath.Join(t.TempDir(), "snapshot.db")
 		kit.Must(t, fixture.Write(path, fixture.Options{Keys: 60, Bytes: 100_000, UID: "1", Also: values}))
-		f, err := snapshot.Open(path)
+		f, err := snapshot.OpenContext(t.Context(), path)
 		kit.Must(t, err)
 		view, err := f.Keyspace()
 		kit.Must(t, err)
@@ -68,7 +68,7 @@ func TestOldValuesWithAnotherKey(t *testing.T) {
 	}
 	path := filepath.Join(t.TempDir(), "snapshot.db")
 	kit.Must(t, fixture.Write(path, fixture.Options{Bytes: 100_000, Also: values}))
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(t.Context(), path)
 	kit.Must(t, err)
 	defer f.Close()
 	view, err := f.Keyspace()

@@ -88,7 +88,7 @@ func TestMachinesIn(t *testing.T) {
 	kit.Must(t, fixture.Write(file, fixture.Options{Keys: 60, Bytes: 100_000, Also: []fixture.Value{
 		object("/minions/cp2", `"metadata":{"labels":{"node-role.kubernetes.io/control-plane":""}},"status":{"addresses":[{"address":"10.0.0.2"}]}`),
 	}}))
-	f, err := snapshot.Open(file)
+	f, err := snapshot.OpenContext(t.Context(), file)
 	kit.Must(t, err)
 	defer f.Close()
 	got, err := MachinesIn(t.Context(), f)

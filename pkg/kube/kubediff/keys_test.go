@@ -90,7 +90,7 @@ func (s *scene) snapshot() *kubeobject.Index {
 	content, err := io.ReadAll(stream)
 	path := filepath.Join(s.t.TempDir(), "snapshot.db")
 	kit.Must(s.t, err, os.WriteFile(path, content, 0o600))
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(context.Background(), path)
 	kit.Must(s.t, err)
 	s.t.Cleanup(func() { f.Close() })
 	view, err := f.Keyspace()

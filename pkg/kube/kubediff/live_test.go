@@ -156,7 +156,7 @@ func TestLive(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(t.Context(), path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -216,7 +216,7 @@ func TestLivePages(t *testing.T) {
 	}
 	path := filepath.Join(t.TempDir(), "snapshot.db")
 	kit.Must(t, fixture.Write(path, fixture.Options{Bytes: 10_000, Also: values}))
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(t.Context(), path)
 	kit.Must(t, err)
 	defer f.Close()
 	view, err := f.Keyspace()

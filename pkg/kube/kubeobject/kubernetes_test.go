@@ -90,7 +90,7 @@ func open(t *testing.T, path string, o kubeobject.Options) (*kubeobject.Index, e
 // openUntil is open with a context.
 func openUntil(ctx context.Context, t *testing.T, path string, o kubeobject.Options) (*kubeobject.Index, error) {
 	t.Helper()
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(t.Context(), path)
 	if err != nil {
 		t.Fatal(err)
 	}

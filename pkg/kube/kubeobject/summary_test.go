@@ -15,7 +15,7 @@ func TestLastSign(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	sign := func() time.Time {
-		f, err := snapshot.Open(c.snapshot())
+		f, err := snapshot.OpenContext(t.Context(), c.snapshot())
 		if err != nil {
 			t.Fatal(err)
 		}

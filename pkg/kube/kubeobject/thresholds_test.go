@@ -44,7 +44,7 @@ func TestOldLease(t *testing.T) {
 	for later, unknown := range map[int]bool{3000: false, 5000: true} {
 		path := filepath.Join(t.TempDir(), "snapshot.db")
 		kit.Must(t, fixture.Write(path, fixture.Options{Keys: later, Bytes: 4 << 20, Also: first}))
-		f, err := snapshot.Open(path)
+		f, err := snapshot.OpenContext(t.Context(), path)
 		kit.Must(t, err)
 		view, err := f.Keyspace()
 		kit.Must(t, err)

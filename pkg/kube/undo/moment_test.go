@@ -80,7 +80,7 @@ func (s store) at(revision int64) Snapshot {
 	if err := os.WriteFile(path, b, 0o600); err != nil {
 		s.t.Fatal(err)
 	}
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(context.Background(), path)
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 )
 
 // Run describes a run in the output of node runs.
@@ -63,7 +64,7 @@ type snapshot struct {
 }
 
 // aside returns the directory with the old data, unless it is one of the plan.
-func aside(p *noderestore.Part, old string) string {
+func aside(p *noderun.Part, old string) string {
 	if old == p.OldData || old == p.NewData {
 		return ""
 	}

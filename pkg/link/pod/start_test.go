@@ -196,7 +196,9 @@ func TestSweep(t *testing.T) {
 	own := map[string]string{labelName: ourName, labelComponent: helper, labelInstance: "test"}
 	c, kube := cluster(left("etcd-restore-0123456789", all, false), left("etcd-restore-backup", all, false),
 		left("etcd-restore-0123456788", all, true), left("etcd-restore-0123456787", nil, false), left("etcd-restore-0123456786", own, false))
-	swept, err := c.Sweep(t.Context())
+	remove, err := c.Sweep(t.Context())
+	kit.Must(t, err)
+	swept, err := remove()
 	kit.Must(t, err)
 	list, err := kube.CoreV1().Pods(namespace).List(t.Context(), metav1.ListOptions{})
 	if kit.Must(t, err); len(swept) != 1 || swept[0].Name != "etcd-restore-0123456789" || len(list.Items) != 4 {

@@ -19,19 +19,9 @@ type Swept struct {
 	Node string `json:"node"`
 }
 
-// Sweep deletes the helper pods of other processes. It identifies them by label and name.
-// This includes pods that are in use, whose commands may then fail.
-func (c *Cluster) Sweep(ctx context.Context) ([]Swept, error) {
-	remove, err := c.SweepLater(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return remove()
-}
-
-// SweepLater is Sweep in two steps: it lists the pods, and returns a function that deletes them. In between, the caller
-// can make sure that they are not in use. Pods that are created meanwhile are kept.
-func (c *Cluster) SweepLater(ctx context.Context) (remove func() ([]Swept, error), err error) {
+// Sweep lists the helper pods of other processes, by label and name, and returns a function that deletes them. The list
+// includes pods that are in use, so the caller should rule that out first. Pods that are created meanwhile are kept.
+func (c *Cluster) Sweep(ctx context.Context) (remove func() ([]Swept, error), err error) {
 	pods, err := c.helpers(ctx)
 	if err != nil {
 		return nil, err

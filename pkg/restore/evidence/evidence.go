@@ -128,7 +128,7 @@ func (s Source) String() string {
 // FromSnapshot reads the snapshot at path, or a copy of a member's database, compressed or not. It only reads
 // the necessary pages, and does not check the hash.
 func FromSnapshot(path string) (Source, error) {
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(context.Background(), path)
 	if err != nil {
 		return Source{}, err
 	}
@@ -230,7 +230,7 @@ func FromDataDir(ctx context.Context, dir, walDir string) (Source, error) {
 }
 
 func readDB(path string) (Source, error) {
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(context.Background(), path)
 	if err != nil {
 		return Source{}, err
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/host/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
@@ -29,13 +29,13 @@ func TestEarlierPaths(t *testing.T) {
 		h.data(t, now)
 		var earlier []string
 		for n := 1; n <= 5; n++ {
-			next, mode := fmt.Sprintf("etcd-restored-2026112%dT120000Z-4f2a", n), noderestore.ModeManifest
+			next, mode := fmt.Sprintf("etcd-restored-2026112%dT120000Z-4f2a", n), noderun.ModeManifest
 			h.data(t, next)
 			if random.IntN(3) == 0 {
-				mode = noderestore.ModeSwap
+				mode = noderun.ModeSwap
 			}
 			name := h.run(t, n, mode, now, next, journal.Complete)
-			if mode == noderestore.ModeManifest {
+			if mode == noderun.ModeManifest {
 				earlier, now = append(earlier, h.path(now)), next
 			}
 			withBarriers, prunes := n == 5 || random.IntN(2) == 0, random.IntN(3)
@@ -75,7 +75,7 @@ func TestEarlierPathInUse(t *testing.T) {
 	t.Parallel()
 	h := newHost(t)
 	h.data(t, "etcd-1")
-	h.run(t, 1, noderestore.ModeManifest, "etcd", "etcd-1", journal.Complete)
+	h.run(t, 1, noderun.ModeManifest, "etcd", "etcd-1", journal.Complete)
 	history := barrier.Read(h.runs)
 	h.data(t, "etcd")
 	if open := history.State("", h.path("etcd"), "").Open; len(open) > 0 {

@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 )
 
@@ -105,7 +106,7 @@ type known struct {
 // read adds a run to the known ones.
 func (f *finder) read(s journal.Summary) {
 	k := known{Summary: s}
-	var part *noderestore.Part
+	var part *noderun.Part
 	aside := ""
 	if plan, err := noderejoin.Decode(s.Plan); err == nil {
 		k.id = plan.ID
@@ -117,7 +118,7 @@ func (f *finder) read(s journal.Summary) {
 	} else if plan, err := noderebuild.Decode(s.Plan); err == nil {
 		k.id = plan.ID
 		k.isRebuild = true
-		part = &noderestore.Part{NewData: plan.DataDir} // a rebuild replaces no data
+		part = &noderun.Part{NewData: plan.DataDir} // a rebuild replaces no data
 	}
 
 	switch { // a run that was rolled back has only left its own files
@@ -136,9 +137,9 @@ func (f *finder) read(s journal.Summary) {
 }
 
 // replaced returns the directories with the data that a committed run has replaced.
-func (f *finder) replaced(part *noderestore.Part, id string) (dirs []Item) {
+func (f *finder) replaced(part *noderun.Part, id string) (dirs []Item) {
 	var left []barrier.Path
-	if part.Mode == noderestore.ModeSwap {
+	if part.Mode == noderun.ModeSwap {
 		dirs = []Item{{Kind: Data, Path: part.NewData}, {Kind: Log, Path: part.NewWAL}}
 	} else {
 		left = []barrier.Path{{Dir: part.OldData, Run: id}, {Dir: part.OldWAL, Log: true, Run: id}}

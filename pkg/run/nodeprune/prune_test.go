@@ -15,7 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
@@ -44,12 +44,12 @@ func (h *host) data(t *testing.T, name string) {
 }
 
 // run adds the n-th run.
-func (h *host) run(t *testing.T, n int, mode noderestore.Mode, oldData, newData string, outcome journal.Outcome) string {
+func (h *host) run(t *testing.T, n int, mode noderun.Mode, oldData, newData string, outcome journal.Outcome) string {
 	t.Helper()
 	plan := noderejoin.Plan{
 		APIVersion: noderejoin.APIVersion, Kind: noderejoin.Kind, ID: fmt.Sprintf("2026112%dT120000Z-4f2a", n),
 		ClusterID: "c1", Endpoints: []string{"https://10.0.0.1:2379"}, PeerURLs: []string{"https://10.0.0.2:2380"},
-		Node: noderestore.Part{Member: "cp2", Mode: mode, OldData: h.path(oldData), NewData: h.path(newData)},
+		Node: noderun.Part{Member: "cp2", Mode: mode, OldData: h.path(oldData), NewData: h.path(newData)},
 	}
 	text, err := plan.Encode()
 	kit.Must(t, err)
@@ -84,66 +84,66 @@ func TestFind(t *testing.T) {
 		all       bool
 	}{
 		"two restores": {make: func(t *testing.T, h *host) (string, []string) {
-			h.run(t, 1, noderestore.ModeManifest, "etcd", "etcd-1", journal.Complete)
-			h.run(t, 2, noderestore.ModeManifest, "etcd-1", "etcd-2", journal.Complete)
+			h.run(t, 1, noderun.ModeManifest, "etcd", "etcd-1", journal.Complete)
+			h.run(t, 2, noderun.ModeManifest, "etcd-1", "etcd-2", journal.Complete)
 			return "etcd-2", nil
 		}, removable: []string{"etcd"}, stays: "etcd-1: a rollback of the newest restore"},
 		"the newest is named": {make: func(t *testing.T, h *host) (string, []string) {
-			h.run(t, 1, noderestore.ModeManifest, "etcd", "etcd-1", journal.Complete)
-			return "etcd-2", []string{h.run(t, 2, noderestore.ModeManifest, "etcd-1", "etcd-2", journal.Complete)}
+			h.run(t, 1, noderun.ModeManifest, "etcd", "etcd-1", journal.Complete)
+			return "etcd-2", []string{h.run(t, 2, noderun.ModeManifest, "etcd-1", "etcd-2", journal.Complete)}
 		}, removable: []string{"etcd-1"}},
 		"the newest is named by its plan": {make: func(t *testing.T, h *host) (string, []string) {
-			h.run(t, 2, noderestore.ModeManifest, "etcd-1", "etcd-2", journal.Complete)
+			h.run(t, 2, noderun.ModeManifest, "etcd-1", "etcd-2", journal.Complete)
 			return "etcd-2", []string{"20261122T120000Z-4f2a"}
 		}, removable: []string{"etcd-1"}},
 		"a run cannot be read": {make: func(t *testing.T, h *host) (string, []string) {
-			h.runs = []journal.Summary{{Name: h.run(t, 1, noderestore.ModeManifest, "etcd", "etcd-1", journal.Complete), Err: os.ErrPermission}}
+			h.runs = []journal.Summary{{Name: h.run(t, 1, noderun.ModeManifest, "etcd", "etcd-1", journal.Complete), Err: os.ErrPermission}}
 			return "etcd-1", nil
 		}, stays: "its old data is unknown: permission denied"},
 		"swapped": {make: func(t *testing.T, h *host) (string, []string) {
-			h.run(t, 1, noderestore.ModeSwap, "etcd", "etcd-1", journal.Complete)
-			h.run(t, 2, noderestore.ModeSwap, "etcd", "etcd-2", journal.Complete)
+			h.run(t, 1, noderun.ModeSwap, "etcd", "etcd-1", journal.Complete)
+			h.run(t, 2, noderun.ModeSwap, "etcd", "etcd-2", journal.Complete)
 			return "etcd", nil
 		}, removable: []string{"etcd-1"}, stays: "etcd-2: a rollback of the newest restore"},
 		"etcd uses it": {make: func(t *testing.T, h *host) (string, []string) { // the manifest was changed back manually
-			return "etcd", []string{h.run(t, 1, noderestore.ModeManifest, "etcd", "etcd-1", journal.Complete)}
+			return "etcd", []string{h.run(t, 1, noderun.ModeManifest, "etcd", "etcd-1", journal.Complete)}
 		}, stays: "etcd: etcd uses it"},
 		"not finished": {make: func(t *testing.T, h *host) (string, []string) {
-			return "etcd", []string{h.run(t, 1, noderestore.ModeManifest, "etcd", "etcd-1", "")}
+			return "etcd", []string{h.run(t, 1, noderun.ModeManifest, "etcd", "etcd-1", "")}
 		}},
 		"needed by an unfinished run": {make: func(t *testing.T, h *host) (string, []string) {
-			first := h.run(t, 1, noderestore.ModeManifest, "etcd-1", "etcd", journal.Complete)
-			h.run(t, 2, noderestore.ModeManifest, "etcd-1", "etcd-2", "")
+			first := h.run(t, 1, noderun.ModeManifest, "etcd-1", "etcd", journal.Complete)
+			h.run(t, 2, noderun.ModeManifest, "etcd-1", "etcd-2", "")
 			return "etcd", []string{first}
 		}, stays: "etcd-1: an unfinished restore"},
 		"rolled back": {make: func(t *testing.T, h *host) (string, []string) {
-			return "etcd", []string{h.run(t, 1, noderestore.ModeManifest, "etcd-1", "etcd-2", journal.RolledBack)}
+			return "etcd", []string{h.run(t, 1, noderun.ModeManifest, "etcd-1", "etcd-2", journal.RolledBack)}
 		}},
 		"a mount point": {make: func(t *testing.T, h *host) (string, []string) {
 			h.data(t, "etcd/restored-1")
-			return "etcd/restored-1", []string{h.run(t, 1, noderestore.ModeManifest, "etcd", "etcd/restored-1", journal.Complete)}
+			return "etcd/restored-1", []string{h.run(t, 1, noderun.ModeManifest, "etcd", "etcd/restored-1", journal.Complete)}
 		}, removable: []string{"etcd/member"}},
 		"swapped in a mount point": {make: func(t *testing.T, h *host) (string, []string) {
 			h.data(t, "etcd/restored-1")
-			return "etcd", []string{h.run(t, 1, noderestore.ModeSwap, "etcd", "etcd/restored-1", journal.Complete)}
+			return "etcd", []string{h.run(t, 1, noderun.ModeSwap, "etcd", "etcd/restored-1", journal.Complete)}
 		}, removable: []string{"etcd/restored-1"}},
 		"no data of etcd": {make: func(t *testing.T, h *host) (string, []string) {
 			kit.Must(t, os.MkdirAll(h.path("home", "precious"), 0o700))
-			return "etcd", []string{h.run(t, 1, noderestore.ModeManifest, "home", "etcd", journal.Complete)}
+			return "etcd", []string{h.run(t, 1, noderun.ModeManifest, "home", "etcd", journal.Complete)}
 		}, stays: "home: it does not contain etcd data"},
 		"a link": {make: func(t *testing.T, h *host) (string, []string) {
 			kit.Must(t, os.Symlink(h.path("etcd-1"), h.path("link")))
-			return "etcd", []string{h.run(t, 1, noderestore.ModeManifest, "link", "etcd", journal.Complete)}
+			return "etcd", []string{h.run(t, 1, noderun.ModeManifest, "link", "etcd", journal.Complete)}
 		}, stays: "link: it is not a directory"},
 		"a link to etcd's data": {make: func(t *testing.T, h *host) (string, []string) {
 			kit.Must(t, os.Symlink(h.path("etcd-1"), h.path("link")))
-			return "link", []string{h.run(t, 1, noderestore.ModeManifest, "etcd-1", "etcd", journal.Complete)}
+			return "link", []string{h.run(t, 1, noderun.ModeManifest, "etcd-1", "etcd", journal.Complete)}
 		}, stays: "etcd-1: etcd uses it"},
 		"runs": {all: true, make: func(t *testing.T, h *host) (string, []string) {
-			h.run(t, 1, noderestore.ModeManifest, "gone", "etcd", journal.Complete)
-			h.run(t, 2, noderestore.ModeManifest, "etcd-1", "etcd", journal.RolledBack)
-			h.run(t, 3, noderestore.ModeManifest, "gone", "etcd", journal.Complete)
-			h.run(t, 4, noderestore.ModeManifest, "etcd", "etcd-2", "")
+			h.run(t, 1, noderun.ModeManifest, "gone", "etcd", journal.Complete)
+			h.run(t, 2, noderun.ModeManifest, "etcd-1", "etcd", journal.RolledBack)
+			h.run(t, 3, noderun.ModeManifest, "gone", "etcd", journal.Complete)
+			h.run(t, 4, noderun.ModeManifest, "etcd", "etcd-2", "")
 			return "etcd", nil
 		}, removable: []string{"runs/20261121T120001Z-aaaaaa", "runs/20261122T120001Z-aaaaaa"}, stays: "runs/20261123T120001Z-aaaaaa: it records, runs/20261124T120001Z-aaaaaa: its restore or rejoin is not finished"},
 	} {
@@ -209,7 +209,7 @@ func TestRemove(t *testing.T) {
 	h := newHost(t)
 	h.data(t, "etcd")
 	h.data(t, "etcd-1")
-	name := h.run(t, 1, noderestore.ModeManifest, "etcd", "etcd-1", journal.Complete)
+	name := h.run(t, 1, noderun.ModeManifest, "etcd", "etcd-1", journal.Complete)
 	find := func() Item {
 		items, err := Find(Request{Folder: h.path("runs"), Runs: h.runs, Current: []string{h.path("etcd-1")}, Names: []string{name}})
 		kit.Must(t, err)
@@ -241,11 +241,11 @@ func TestRemove(t *testing.T) {
 // Wherever old data is, the files of other programs in it are listed, and stay (I3).
 func TestForeignFiles(t *testing.T) {
 	t.Parallel()
-	for old, mode := range map[string]noderestore.Mode{
-		"etcd-1": noderestore.ModeSwap, "etcd-old-20261121T120000Z-4f2a": noderestore.ModeManifest,
+	for old, mode := range map[string]noderun.Mode{
+		"etcd-1": noderun.ModeSwap, "etcd-old-20261121T120000Z-4f2a": noderun.ModeManifest,
 	} {
 		h, current := newHost(t), "etcd"
-		if mode == noderestore.ModeManifest {
+		if mode == noderun.ModeManifest {
 			current = "etcd-1"
 		}
 		h.data(t, old)

@@ -106,7 +106,7 @@ func TestEncryptedConfiguration(t *testing.T) {
 	}
 	path := filepath.Join(t.TempDir(), "snapshot.db")
 	kit.Must(t, fixture.Write(path, fixture.Options{Keys: 60, Bytes: 100_000, Also: values}))
-	file, err := snapshot.Open(path)
+	file, err := snapshot.OpenContext(t.Context(), path)
 	kit.Must(t, err)
 	defer file.Close()
 	p := &Plan{PKI: t.TempDir(), Member: "new"}

@@ -54,7 +54,7 @@ apiServer:
 	w := &world{host: kubeadm.Node{Root: t.TempDir()}}
 	write(t, w.host.Path("/etc/keys.yaml"), "")
 	var err error
-	w.snapshot, err = snapshot.Open(file)
+	w.snapshot, err = snapshot.OpenContext(t.Context(), file)
 	kit.Must(t, err)
 	t.Cleanup(func() { w.snapshot.Close() })
 	w.plan = &Plan{Snapshot: file, Member: "cp1: new", Address: "198.51.100.11", DataDir: w.host.Path("/var/lib/etcd"), PKI: t.TempDir()}

@@ -15,11 +15,7 @@
 //	join    "kubeadm join", up to a ready API server
 package noderebuild
 
-import (
-	"errors"
-
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
-)
+import "errors"
 
 var (
 	// ErrPlan is returned if a file is not the plan of a rebuild.
@@ -30,6 +26,4 @@ var (
 	ErrAlive = errors.New("the old cluster may still run")
 	// ErrEndpoint is returned if the endpoint of the control plane does not lead to its API server.
 	ErrEndpoint = errors.New("other nodes cannot reach the cluster")
-	// ErrFinished is returned if a run has already ended.
-	ErrFinished = noderun.ErrFinished
 )

@@ -21,10 +21,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 )
 
-// Join returns a command that joins another machine as a control-plane node. It is valid for two hours.
-// It only works with kubeadm's default certificatesDir: see Plan.JoinCommand.
-func Join(ctx context.Context) (string, error) { return new(Plan).JoinCommand(ctx) }
-
 // JoinCommand returns a command that joins another machine to the cluster that this plan has rebuilt. It is valid for two hours.
 func (p *Plan) JoinCommand(ctx context.Context) (string, error) {
 	args := []string{"init", "phase", "upload-certs", "--upload-certs"}

@@ -19,7 +19,7 @@ func TestJoinWithoutPlan(t *testing.T) {
 	kit.Must(t, os.WriteFile(filepath.Join(dir, "kubeadm"), []byte(script), 0o700))
 	t.Setenv("PATH", dir)
 
-	command, err := Join(t.Context())
+	command, err := new(Plan).JoinCommand(t.Context())
 	kit.Must(t, err)
 	if want := "token create --print-join-command --certificate-key " + key; command != want {
 		t.Errorf("got %q, want %q", command, want)

@@ -120,7 +120,7 @@ func (p *Plan) checkManifest(e *node.Etcd) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("%w: %s cannot be changed: %w", ErrNode, e.File.Path, err)
+		return fmt.Errorf("%w: %s cannot be changed: %w", safety.ErrNode, e.File.Path, err)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/coreos/go-semver/semver"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
@@ -117,7 +118,7 @@ func TestCheck(t *testing.T) {
 			err := n.check(t)
 			if tc.want == "" {
 				kit.Must(t, err)
-			} else if !errors.Is(err, ErrNode) || !strings.Contains(err.Error(), tc.want) || hint.Of(err) == "" {
+			} else if !errors.Is(err, safety.ErrNode) || !strings.Contains(err.Error(), tc.want) || hint.Of(err) == "" {
 				t.Errorf("%v\nhint: %s", err, hint.Of(err))
 			}
 		})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/host/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
@@ -158,7 +159,7 @@ func (m *machine) makeEmpty(dir, like string) error {
 	entries, err := os.ReadDir(dir)
 	switch {
 	case err == nil && len(entries) > 0:
-		return fmt.Errorf("%w: %s is not empty", ErrNode, dir)
+		return fmt.Errorf("%w: %s is not empty", safety.ErrNode, dir)
 	case err == nil:
 		return nil
 	case !errors.Is(err, fs.ErrNotExist):
@@ -177,7 +178,7 @@ func (m *machine) makeEmpty(dir, like string) error {
 func (m *machine) beginLog(members noderun.ClusterView) error {
 	own := members.Own
 	if own == nil {
-		return fmt.Errorf("%w: the learner was removed", ErrCluster)
+		return fmt.Errorf("%w: the learner was removed", safety.ErrCluster)
 	}
 	cluster, err := strconv.ParseUint(m.plan.ClusterID, 16, 64)
 	if err != nil {
@@ -247,7 +248,7 @@ func (m *machine) removeDirectory(context.Context) error {
 func (m *machine) removeFetched() error {
 	state := m.Run.State()
 	if step, ok := state.Step(stepDirectory); !ok || step.Event != journal.Done {
-		return fmt.Errorf("%w: %s was not created by this rejoin", ErrNode, m.plan.DataDir())
+		return fmt.Errorf("%w: %s was not created by this rejoin", safety.ErrNode, m.plan.DataDir())
 	}
 
 	if err := datadir.Bar(m.FS, m.plan.wal()); err != nil {

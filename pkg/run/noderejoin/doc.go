@@ -18,24 +18,7 @@
 // to the cluster. So after the run has begun, no other machine has to do anything.
 package noderejoin
 
-import (
-	"errors"
+import "errors"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
-)
-
-var (
-	// ErrPlan is returned if a file is not the plan of a rejoin.
-	ErrPlan = errors.New("not a plan to rejoin")
-	// ErrMember is returned if the node's etcd is already a running member of the cluster.
-	ErrMember = safety.ErrMember
-	// ErrNode is returned if the node cannot rejoin in its current state.
-	ErrNode = safety.ErrNode
-	// ErrCluster is returned if no member of the cluster answers as expected.
-	ErrCluster = safety.ErrCluster
-	// ErrEtcd is returned if this node's etcd is not running in the cluster.
-	ErrEtcd = noderun.ErrEtcd
-	// ErrFinished is returned for a run that has ended.
-	ErrFinished = noderun.ErrFinished
-)
+// ErrPlan is returned if a file is not the plan of a rejoin.
+var ErrPlan = errors.New("not a plan to rejoin")

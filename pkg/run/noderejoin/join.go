@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/host/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
@@ -118,7 +119,7 @@ func (m *machine) edit(ctx context.Context) error {
 // started does not have a name yet. Then it uses the ID, because etcd accepts any name.
 func (p *Plan) initialCluster(v noderun.ClusterView) (string, error) {
 	if v.Own == nil {
-		return "", fmt.Errorf("%w: the member list does not contain %s", ErrCluster, p.PeerURLs[0])
+		return "", fmt.Errorf("%w: the member list does not contain %s", safety.ErrCluster, p.PeerURLs[0])
 	}
 
 	var parts []string
@@ -191,9 +192,9 @@ func (m *machine) serves(ctx context.Context) error {
 	}
 	switch {
 	case notation.IDField(s.ClusterID) != m.plan.ClusterID:
-		return fmt.Errorf("%w: %s is in cluster %x, not %s", ErrEtcd, endpoint, s.ClusterID, m.plan.ClusterID)
+		return fmt.Errorf("%w: %s is in cluster %x, not %s", noderun.ErrEtcd, endpoint, s.ClusterID, m.plan.ClusterID)
 	case s.Leader == 0:
-		return fmt.Errorf("%w: %s sees no leader", ErrEtcd, endpoint)
+		return fmt.Errorf("%w: %s sees no leader", noderun.ErrEtcd, endpoint)
 	}
 	return nil
 }

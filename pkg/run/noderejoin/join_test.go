@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/host/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
@@ -238,7 +239,7 @@ func TestJoinRefuses(t *testing.T) {
 	lost.Kill(t)
 	c.Members[0].Ready(t) // a new leader may have to be elected first
 	m := newMachine(t, c, lost, noderun.ModeSwap)
-	if err := m.removeFetched(); !errors.Is(err, ErrNode) {
+	if err := m.removeFetched(); !errors.Is(err, safety.ErrNode) {
 		t.Errorf("emptied: %v", err)
 	}
 	right := m.plan.ClusterID
@@ -246,13 +247,13 @@ func TestJoinRefuses(t *testing.T) {
 	ask := func() error {
 		return m.plan.cluster(m.Etcd).Ask(t.Context(), func(context.Context, noderun.ClusterView) error { return nil })
 	}
-	if err := ask(); !errors.Is(err, ErrCluster) || !strings.Contains(err.Error(), right) {
+	if err := ask(); !errors.Is(err, safety.ErrCluster) || !strings.Contains(err.Error(), right) {
 		t.Errorf("another cluster: %v", err)
 	}
 	m.plan.ClusterID = right
 	kit.Must(t, ask())
 	m.plan.Endpoints = nil
-	if err := ask(); !errors.Is(err, ErrCluster) {
+	if err := ask(); !errors.Is(err, safety.ErrCluster) {
 		t.Errorf("without endpoints: %v", err)
 	}
 }

@@ -139,7 +139,7 @@ func Make(ctx context.Context, facts *node.Facts, host kubeadm.Node, request Req
 func checkNode(facts *node.Facts) error {
 	for _, r := range facts.Runs.Runs {
 		if err := r.Unfinished(); err != nil {
-			return fmt.Errorf("%w: %w", ErrNode, err)
+			return fmt.Errorf("%w: %w", safety.ErrNode, err)
 		}
 	}
 
@@ -156,11 +156,11 @@ func checkNode(facts *node.Facts) error {
 		case len(o.Steps) > 0 && o.Steps[0].Do == topology.DoOn:
 			next = hint.Advise("%s", o.Steps[0].Arg)
 		}
-		return hint.New(fmt.Errorf("%w: %s", ErrNode, strings.TrimSuffix(o.Message, ".")), "%s", next)
+		return hint.New(fmt.Errorf("%w: %s", safety.ErrNode, strings.TrimSuffix(o.Message, ".")), "%s", next)
 	}
 
 	if facts.Etcd.FlagsErr != nil {
-		return hint.New(fmt.Errorf("%w: %w", ErrNode, facts.Etcd.FlagsErr), "fix the manifest of etcd")
+		return hint.New(fmt.Errorf("%w: %w", safety.ErrNode, facts.Etcd.FlagsErr), "fix the manifest of etcd")
 	}
 	return nil
 }
@@ -178,7 +178,7 @@ func (p *Plan) findCluster(ctx context.Context, facts *node.Facts, host kubeadm.
 		s := v.Via
 		p.ClusterID = notation.IDField(s.ClusterID)
 		if lost, _, err := facts.Manifests.Emptied(ctx, v.Client, s.Endpoint); err == nil && lost && facts.Data.Source.ConsistentIndex > 0 {
-			return hint.New(fmt.Errorf("%w: the data of the cluster is missing on %s, but this node still has data, up to revision %d", ErrCluster, s.Endpoint, facts.Data.Source.Highest()),
+			return hint.New(fmt.Errorf("%w: the data of the cluster is missing on %s, but this node still has data, up to revision %d", safety.ErrCluster, s.Endpoint, facts.Data.Source.Highest()),
 				"restore the data first: %s", hint.Plugin("status"))
 		}
 
@@ -211,7 +211,7 @@ func (p *Plan) place(ctx context.Context, facts *node.Facts, request Request) (e
 	swapsByDefault := request.Mode == "" && stays
 
 	if request.Mode == noderun.ModeSwap || swapsByDefault {
-		p.Node, err = noderun.NewPart(ctx, facts, noderun.ModeSwap, p.ID, "")
+		p.Node, err = noderun.NewPart(ctx, facts, noderun.ModeSwap, p.ID, noderun.Configured{})
 		installed := facts.Setup.OrDefault().Installer != nil // only the user can accept a path that the installer does not know
 		fallsBack := swapsByDefault && !installed && errors.Is(err, noderun.ErrSwap)
 		if !fallsBack {
@@ -229,13 +229,13 @@ func (p *Plan) place(ctx context.Context, facts *node.Facts, request Request) (e
 			return nil
 		}
 	} else if suffix := restoredSuffix(request.DataDir); suffix != "" && notation.IsRunID(suffix) {
-		p.Node, err = noderun.NewPart(ctx, facts, noderun.ModeManifest, suffix, "")
+		p.Node, err = noderun.NewPart(ctx, facts, noderun.ModeManifest, suffix, noderun.Configured{})
 		if err == nil && p.Node.NewData == request.DataDir && !p.hasNewDirectory() {
 			return nil
 		}
 	}
 
-	if p.Node, err = noderun.NewPart(ctx, facts, noderun.ModeManifest, p.ID, ""); err != nil {
+	if p.Node, err = noderun.NewPart(ctx, facts, noderun.ModeManifest, p.ID, noderun.Configured{}); err != nil {
 		return err
 	}
 	if request.DataDir != "" {
@@ -263,7 +263,7 @@ func (p *Plan) follow(ctx context.Context, facts *node.Facts, dir string) (bool,
 		return false, nil
 	}
 
-	part, err := noderun.NewPart(ctx, facts, noderun.ModeManifest, p.ID, "")
+	part, err := noderun.NewPart(ctx, facts, noderun.ModeManifest, p.ID, noderun.Configured{})
 	if err != nil {
 		return false, err
 	}

@@ -67,7 +67,7 @@ func Reach(ctx context.Context, peerURLs []string) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	return hint.New(fmt.Errorf("%w: no connection to %s: %w", ErrNode, strings.Join(peerURLs, ","), last), openPort)
+	return hint.New(fmt.Errorf("%w: no connection to %s: %w", safety.ErrNode, strings.Join(peerURLs, ","), last), openPort)
 }
 
 // checkOutbound returns an error unless this node can connect to the peer port of each member that serves, with
@@ -78,7 +78,7 @@ func checkOutbound(ctx context.Context, e *node.Etcd, host kubeadm.Node, peers [
 	if files.Cert != "" && files.Key != "" && files.CA != "" {
 		var err error
 		if client, err = rendezvous.NewClient(files); err != nil {
-			return fmt.Errorf("%w: %w", ErrNode, err)
+			return fmt.Errorf("%w: %w", safety.ErrNode, err)
 		}
 	}
 
@@ -91,7 +91,7 @@ func checkOutbound(ctx context.Context, e *node.Etcd, host kubeadm.Node, peers [
 			return nil
 		}
 		if _, err := client.Ask(ctx, other.PeerURLs[0]); errors.Is(err, rendezvous.ErrUntrusted) {
-			return fmt.Errorf("%w: %w", ErrNode, err)
+			return fmt.Errorf("%w: %w", safety.ErrNode, err)
 		}
 		return nil
 	})
@@ -105,7 +105,7 @@ func checkOutbound(ctx context.Context, e *node.Etcd, host kubeadm.Node, peers [
 }
 
 // errEtcdListens is returned if an etcd has a port. Before the run, that is the old etcd.
-var errEtcdListens = fmt.Errorf("%w: an etcd is listening at its address", ErrNode)
+var errEtcdListens = fmt.Errorf("%w: an etcd is listening at its address", safety.ErrNode)
 
 // checkPorts returns an error unless etcd can listen at its addresses. If the node is in the member list, the other
 // members keep connecting to it, so checkPorts also waits for one of them.
@@ -148,7 +148,7 @@ func checkPorts(ctx context.Context, e *node.Etcd, isMember bool) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-time.After(callTimeout):
-		return hint.New(fmt.Errorf("%w: no other member has connected to %s within %s", ErrNode, strings.Join(e.PeerURLs, ","), callTimeout), openPort)
+		return hint.New(fmt.Errorf("%w: no other member has connected to %s within %s", safety.ErrNode, strings.Join(e.PeerURLs, ","), callTimeout), openPort)
 	}
 }
 
@@ -163,14 +163,14 @@ func listen(ctx context.Context, address string) (net.Listener, error) {
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
 		case !errors.Is(err, syscall.EADDRINUSE):
-			return nil, hint.New(fmt.Errorf("%w: etcd could not listen: %w", ErrNode, err), "compare --listen-peer-urls and --listen-client-urls of etcd with the addresses of this node: ip address")
+			return nil, hint.New(fmt.Errorf("%w: etcd could not listen: %w", safety.ErrNode, err), "compare --listen-peer-urls and --listen-client-urls of etcd with the addresses of this node: ip address")
 		case time.Now().Before(end):
 			task.Wait(ctx, portInterval)
 		case isEtcdAt(address):
 			return nil, hint.New(fmt.Errorf("%w %s", errEtcdListens, address), "stop it; to find it: ss -ltnp")
 		default:
 			_, port, _ := net.SplitHostPort(address) // it is from a URL
-			return nil, hint.New(fmt.Errorf("%w: another program has the port of etcd: %w", ErrNode, err), "stop it; to find it: ss -ltnp 'sport = :%s'", port)
+			return nil, hint.New(fmt.Errorf("%w: another program has the port of etcd: %w", safety.ErrNode, err), "stop it; to find it: ss -ltnp 'sport = :%s'", port)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
@@ -41,7 +42,7 @@ func Run(ctx context.Context, folder *journal.Folder, plan *Plan, o Options) (*j
 	}
 	for _, dir := range []string{fresh, plan.Node.NewWAL} {
 		if dir != "" && noderun.IsThere(dir) {
-			return nil, hint.New(fmt.Errorf("%w: %s exists", ErrNode, dir), "make a new plan")
+			return nil, hint.New(fmt.Errorf("%w: %s exists", safety.ErrNode, dir), "make a new plan")
 		}
 	}
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/kube/contents"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -49,7 +50,7 @@ func TestNodesBefore(t *testing.T) {
 			w := newWorld(t, "kubeadm-1.37.yaml", "")
 			kit.Must(t, os.Remove(w.snapshot), fixture.Write(w.snapshot, fixture.Options{Keys: 60, Bytes: 100_000, Also: tc.data}))
 			w.oldData(t, single)
-			plan := w.registering(t, w.plan(t, ModeManifest)).plan
+			plan := w.registering(t, w.plan(t, noderun.ModeManifest)).plan
 			tc.change(plan)
 			got, err := plan.NodesBefore(t.Context(), func(path string) string { return path })
 			if !maps.Equal(got, tc.want) || (err == nil) != (tc.want != nil) {

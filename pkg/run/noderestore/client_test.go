@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/host/controlplane"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -13,7 +14,7 @@ import (
 // clientOf returns a host without etcd, whose API server uses the members of a cluster.
 func clientOf(p *testCluster) *machine {
 	plan := *p.nodes[0].plan
-	plan.Node.Member, plan.Node.Manifests = "", slices.DeleteFunc(slices.Clone(plan.Node.Manifests), func(m Manifest) bool { return m.Component == controlplane.Etcd })
+	plan.Node.Member, plan.Node.Manifests = "", slices.DeleteFunc(slices.Clone(plan.Node.Manifests), func(m noderun.Manifest) bool { return m.Component == controlplane.Etcd })
 	m := bare(&plan)
 	m.Etcd = p.nodes[0].Etcd
 	m.Etcd.Endpoints = p.cluster.Endpoints()

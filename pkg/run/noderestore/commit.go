@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/rendezvous"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
@@ -142,7 +143,7 @@ func (m *machine) dialNew(ctx context.Context, endpoint string) (*etcdclient.Cli
 	}
 	if notation.IDField(s.ClusterID) != m.plan.Decision.ClusterID {
 		client.Close()
-		return nil, fmt.Errorf("%w: %s is in cluster %x", ErrEtcd, endpoint, s.ClusterID)
+		return nil, fmt.Errorf("%w: %s is in cluster %x", noderun.ErrEtcd, endpoint, s.ClusterID)
 	}
 
 	return client, nil
@@ -198,7 +199,7 @@ func (m *machine) unlockAt(ctx context.Context, endpoint string) error {
 	case s.Err != nil:
 		return s.Err
 	case notation.IDField(s.ClusterID) != m.plan.Decision.ClusterID:
-		return fmt.Errorf("%w: %s is in cluster %x", ErrEtcd, endpoint, s.ClusterID)
+		return fmt.Errorf("%w: %s is in cluster %x", noderun.ErrEtcd, endpoint, s.ClusterID)
 	}
 
 	return client.DisableAuth(ctx, endpoint, schema.LockUser, schema.LockRole)

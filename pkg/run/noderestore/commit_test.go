@@ -17,6 +17,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/host/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -144,7 +145,7 @@ func TestClaimRefusesOldCluster(t *testing.T) {
 	p := newTestCluster(t, 1)
 	m := p.nodes[0].machine
 	m.plan.Decision.ClusterID = "1234"
-	if value, err := m.claim(t.Context(), m.Etcd.Endpoints[0], aborted); !errors.Is(err, ErrEtcd) || value != "" {
+	if value, err := m.claim(t.Context(), m.Etcd.Endpoints[0], aborted); !errors.Is(err, noderun.ErrEtcd) || value != "" {
 		t.Errorf("%q, %v", value, err)
 	}
 	if keys := p.cluster.Keys(t, 0); len(keys) > 0 {
@@ -155,7 +156,7 @@ func TestClaimRefusesOldCluster(t *testing.T) {
 // Entries that another leader has replaced were never committed.
 func TestClaimInLogReplaced(t *testing.T) {
 	t.Parallel()
-	m := bare(&Plan{Decision: Decision{ClusterID: "c1"}, Node: Part{NewData: t.TempDir(), Mode: ModeManifest}})
+	m := bare(&Plan{Decision: Decision{ClusterID: "c1"}, Node: noderun.Part{NewData: t.TempDir(), Mode: noderun.ModeManifest}})
 	entry := func(term, index uint64, text string) *raftpb.Entry {
 		return &raftpb.Entry{Type: raftpb.EntryNormal.Enum(), Term: &term, Index: &index, Data: []byte(text)}
 	}

@@ -18,7 +18,7 @@ import (
 )
 
 func (m *machine) cutover() workflow.Step {
-	if m.Part.Mode == ModeSwap {
+	if m.Part.Mode == noderun.ModeSwap {
 		return workflow.Step{Name: "swap", Do: m.swap, Undo: m.swapBack}
 	}
 	return workflow.Step{Name: "manifest", Do: m.edit, Undo: m.Unedit}
@@ -72,13 +72,13 @@ func (m *machine) findNew(pair [2]string) (newDir, other string, err error) {
 
 	switch {
 	case first && second:
-		return "", "", fmt.Errorf("%w: both %s and %s have the ID of the new cluster", ErrSwap, pair[0], pair[1])
+		return "", "", fmt.Errorf("%w: both %s and %s have the ID of the new cluster", noderun.ErrSwap, pair[0], pair[1])
 	case !first && !second:
 		err := errors.Join(firstErr, secondErr)
 		if err == nil {
 			err = errors.New("neither has the ID of the new cluster")
 		}
-		return "", "", fmt.Errorf("%w: cannot determine which of %s and %s is the new directory: %w", ErrSwap, pair[0], pair[1], err)
+		return "", "", fmt.Errorf("%w: cannot determine which of %s and %s is the new directory: %w", noderun.ErrSwap, pair[0], pair[1], err)
 	case first:
 		return pair[0], pair[1], nil
 	}

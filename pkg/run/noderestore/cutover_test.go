@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/etcd-restore/etcd-restore/pkg/host/controlplane"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -28,7 +29,7 @@ func TestEdit(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, name, "")
-			part, err := NewPart(t.Context(), w.facts, ModeManifest, id)
+			part, err := noderun.NewPart(t.Context(), w.facts, noderun.ModeManifest, id, noderun.Configured{})
 			kit.Must(t, err)
 			m := w.machine(t, &Plan{APIVersion: APIVersion, Kind: Kind, Decision: Decision{ID: id}, Node: part})
 			file := part.Pod(controlplane.Etcd).File
@@ -54,7 +55,7 @@ func TestEdit(t *testing.T) {
 			made := filepath.Join(part.Parked, "new", file)
 			got, err := os.ReadFile(made)
 			kit.Must(t, err)
-			if diff := cmp.Diff(changedLines(want, part), changedLines(string(got), Part{})); diff != "" {
+			if diff := cmp.Diff(changedLines(want, part), changedLines(string(got), noderun.Part{})); diff != "" {
 				t.Error(diff)
 			}
 			if string(got) == want {
@@ -81,7 +82,7 @@ func TestEdit(t *testing.T) {
 }
 
 // changedLines replaces the paths of the volumes in a manifest, for comparisons.
-func changedLines(text string, part Part) string {
+func changedLines(text string, part noderun.Part) string {
 	lines := strings.SplitAfter(text, "\n")
 	for i, line := range lines {
 		for _, e := range part.Edits {
@@ -98,7 +99,7 @@ func changedLines(text string, part Part) string {
 func TestEditKilled(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "kubeadm-1.37.yaml", "")
-	part, err := NewPart(t.Context(), w.facts, ModeManifest, id)
+	part, err := noderun.NewPart(t.Context(), w.facts, noderun.ModeManifest, id, noderun.Configured{})
 	kit.Must(t, err)
 	m := w.machine(t, &Plan{APIVersion: APIVersion, Kind: Kind, Decision: Decision{ID: id}, Node: part})
 	kit.Must(t, m.Keep(t.Context()))
@@ -135,20 +136,20 @@ func TestManifestChanged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // fake time, so the pauses of a stop take no real time
 		for _, late := range []bool{false, true} {
 			w := newWorld(t, "kubeadm-1.37.yaml", "")
-			part, err := NewPart(t.Context(), w.facts, ModeManifest, id)
+			part, err := noderun.NewPart(t.Context(), w.facts, noderun.ModeManifest, id, noderun.Configured{})
 			kit.Must(t, err)
 			m := w.machine(t, &Plan{APIVersion: APIVersion, Kind: Kind, Decision: Decision{ID: id}, Node: part})
 			change := func() { w.write(t, "/etc/kubernetes/manifests/kube-scheduler.yaml", "another") }
 			if late {
 				kit.Must(t, m.Keep(t.Context()))
 				change()
-				if err := m.takeOut(t.Context()); !errors.Is(err, ErrChanged) {
+				if err := m.takeOut(t.Context()); !errors.Is(err, noderun.ErrChanged) {
 					t.Errorf("got %v", err)
 				}
 				kit.Must(t, m.serveAgain(t.Context()))
 			} else {
 				change()
-				if err := m.Keep(t.Context()); !errors.Is(err, ErrChanged) {
+				if err := m.Keep(t.Context()); !errors.Is(err, noderun.ErrChanged) {
 					t.Errorf("got %v", err)
 				}
 			}
@@ -170,7 +171,7 @@ func TestManifestsLost(t *testing.T) {
 	need.Long(t)
 	synctest.Test(t, func(t *testing.T) { // fake time, so the pauses of a stop take no real time
 		w := newWorld(t, "kubeadm-1.37.yaml", "")
-		part, err := NewPart(t.Context(), w.facts, ModeManifest, id)
+		part, err := noderun.NewPart(t.Context(), w.facts, noderun.ModeManifest, id, noderun.Configured{})
 		kit.Must(t, err)
 		m := w.machine(t, &Plan{APIVersion: APIVersion, Kind: Kind, Decision: Decision{ID: id}, Node: part})
 		before := map[string]string{}
@@ -201,7 +202,7 @@ func TestManifestsLost(t *testing.T) {
 func swapWorld(t *testing.T, manifest string, change ...string) (*world, *machine) {
 	t.Helper()
 	w := newWorld37(t, manifest, change...)
-	_, m := w.staging(t, ModeSwap)
+	_, m := w.staging(t, noderun.ModeSwap)
 	kit.Must(t, m.stage(t.Context()))
 	return w, m
 }
@@ -256,7 +257,7 @@ func TestSwapHalf(t *testing.T) {
 	// If etcd did start, it would connect to its peers. The only peer URL is its own.
 	peer := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37}).Members[0].PeerURL
 	w := newWorld(t, "patched.yaml", "cp1="+peer, "https://198.51.100.11:2380", peer)
-	plan, m := w.staging(t, ModeSwap)
+	plan, m := w.staging(t, noderun.ModeSwap)
 	if plan.Decision.InitialCluster != "cp1="+peer {
 		t.Fatalf("the new cluster is %s", plan.Decision.InitialCluster)
 	}
@@ -322,7 +323,7 @@ func TestSwapUnknown(t *testing.T) {
 				kit.Must(t, os.WriteFile(datadir.DBPath(dir), []byte("damaged"), 0o600))
 			}
 			before := tree(t, w.dir)
-			if err := step(m, t.Context()); !errors.Is(err, ErrSwap) {
+			if err := step(m, t.Context()); !errors.Is(err, noderun.ErrSwap) {
 				t.Errorf("got %v", err)
 			}
 			if diff := cmp.Diff(before, tree(t, w.dir)); diff != "" {
@@ -361,7 +362,7 @@ func TestSwapOfEarlierVersion(t *testing.T) {
 	w := newWorld37(t, "kubeadm-1.37.yaml")
 	w.write(t, "/var/lib/etcd/backup.db", "precious")
 	before := tree(t, w.dir)
-	_, m := w.staging(t, ModeSwap)
+	_, m := w.staging(t, noderun.ModeSwap)
 	kit.Must(t, m.stage(t.Context()))
 	kit.Must(t, m.FS.Exchange(m.Part.OldData, m.Part.NewData))
 	kit.Must(t, m.swap(t.Context())) // like after a resume: nothing is left to do
@@ -378,7 +379,7 @@ func TestSwapOfEarlierVersion(t *testing.T) {
 // A rollback keeps what a job has saved in the pod of the new etcd (I3).
 func TestUnstageKeepsForeignFiles(t *testing.T) {
 	t.Parallel()
-	_, m := newWorld37(t, "kubeadm-1.37.yaml").staging(t, ModeManifest)
+	_, m := newWorld37(t, "kubeadm-1.37.yaml").staging(t, noderun.ModeManifest)
 	kit.Must(t, m.stage(t.Context()), os.WriteFile(filepath.Join(m.Part.NewData, "nightly.db"), nil, 0o600))
 	kit.Must(t, m.unstage(t.Context()))
 	if left, err := os.ReadDir(m.Part.NewData); err != nil || len(left) != 1 || left[0].Name() != "nightly.db" {

@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -45,7 +46,7 @@ func TestMakeSingle(t *testing.T) {
 			if tc.live > 0 {
 				w.serves(tc.live)
 			}
-			plan := w.plan(t, ModeManifest)
+			plan := w.plan(t, noderun.ModeManifest)
 			d := plan.Decision
 			if d.InitialCluster != single || d.TargetVersion != "3.7" || d.ID[:17] != "20261126T120000Z-" || !strings.HasSuffix(d.Token, d.ID[17:]) {
 				t.Errorf("decided %+v", d)
@@ -61,7 +62,7 @@ func TestMakeSingle(t *testing.T) {
 			}
 		})
 	}
-	one, other := w.plan(t, ModeManifest), w.plan(t, ModeManifest)
+	one, other := w.plan(t, noderun.ModeManifest), w.plan(t, noderun.ModeManifest)
 	if one.Decision.Token == other.Decision.Token || one.Decision.ClusterID == other.Decision.ClusterID {
 		t.Error("two plans result in the same cluster (I4)")
 	}
@@ -72,7 +73,7 @@ func TestMakeSingle(t *testing.T) {
 func TestMakeAbsolute(t *testing.T) {
 	w := newWorld(t, "kubeadm-1.37.yaml", single)
 	t.Chdir(filepath.Dir(w.snapshot))
-	request := w.request(ModeManifest)
+	request := w.request(noderun.ModeManifest)
 	request.Snapshot = filepath.Base(w.snapshot)
 	plan, err := Make(t.Context(), w.facts, request)
 	kit.Must(t, err)
@@ -86,7 +87,7 @@ func TestMakeAbsolute(t *testing.T) {
 func TestMakeThree(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "kubeadm-1.37.yaml", three)
-	request := w.request(ModeManifest)
+	request := w.request(noderun.ModeManifest)
 	request.Members = strings.Split(three, ",")[1:]
 	for name, destroyed := range map[string][]string{"all": nil, "one is destroyed": {"cp3"}} {
 		t.Run(name, func(t *testing.T) {
@@ -125,13 +126,13 @@ func TestAdopt(t *testing.T) {
 
 	cp2 := newWorld(t, "kubeadm-1.37.yaml", three, "198.51.100.11", "198.51.100.12", "cp1", "cp2")
 	adopted := reread(t, plan)
-	adopted.Node.Mode = ModeSwap // as in the plan
+	adopted.Node.Mode = noderun.ModeSwap // as in the plan
 	kit.Must(t, adopted.Adopt(t.Context(), cp2.facts))
 	if got, err := adopted.Decision.Digest(); got != digest || err != nil {
 		t.Errorf("another decision: %v", err)
 	}
 	p := adopted.Node
-	if p.Member != "cp2" || p.Mode != ModeSwap || !strings.HasPrefix(p.OldData, cp2.dir) || !strings.HasPrefix(p.NewData, cp2.dir) || !strings.HasPrefix(p.Parked, cp2.dir) {
+	if p.Member != "cp2" || p.Mode != noderun.ModeSwap || !strings.HasPrefix(p.OldData, cp2.dir) || !strings.HasPrefix(p.NewData, cp2.dir) || !strings.HasPrefix(p.Parked, cp2.dir) {
 		t.Errorf("part: %+v", p)
 	}
 	if base := filepath.Base(p.NewData); base != filepath.Base(plan.Node.NewData) {
@@ -147,9 +148,9 @@ func TestAdoptAgain(t *testing.T) {
 		change func(*testing.T, *world, *Plan)
 		want   string // expected difference
 	}{
-		"only a decision":       {func(_ *testing.T, _ *world, p *Plan) { p.Node = Part{} }, ""},
+		"only a decision":       {func(_ *testing.T, _ *world, p *Plan) { p.Node = noderun.Part{} }, ""},
 		"unchanged":             {func(*testing.T, *world, *Plan) {}, ""},
-		"nothing is running":    {func(_ *testing.T, _ *world, p *Plan) { p.Node.Served = Served{Etcd: true, API: true} }, ""},
+		"nothing is running":    {func(_ *testing.T, _ *world, p *Plan) { p.Node.Served = noderun.Served{Etcd: true, API: true} }, ""},
 		"another manifest":      {func(_ *testing.T, _ *world, p *Plan) { p.Node.Manifests[1].SHA256 = "0" }, "kube-controller-manager.yaml has changed"},
 		"a new manifest":        {func(_ *testing.T, _ *world, p *Plan) { p.Node.Manifests = p.Node.Manifests[1:] }, "no manifest of kube-apiserver"},
 		"other data":            {func(_ *testing.T, _ *world, p *Plan) { p.Node.OldData += "-1" }, "the data directory is"},
@@ -159,13 +160,13 @@ func TestAdoptAgain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, "kubeadm-1.37.yaml", single)
-			made := w.plan(t, ModeManifest)
+			made := w.plan(t, noderun.ModeManifest)
 			plan := reread(t, made)
 			tc.change(t, w, plan)
 			plan = reread(t, plan)
 			err := plan.Adopt(t.Context(), w.facts)
 			if tc.want != "" {
-				if !errors.Is(err, ErrChanged) || !strings.Contains(err.Error(), tc.want) || !plan.Node.Empty() {
+				if !errors.Is(err, noderun.ErrChanged) || !strings.Contains(err.Error(), tc.want) || !plan.Node.Empty() {
 					t.Errorf("got %v", err)
 				}
 				return
@@ -192,7 +193,7 @@ func TestDecide(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "kubeadm-1.37.yaml", three)
 	basis := Basis{
-		Snapshot: w.snapshot, InitialCluster: three, Old: oldVoters(w.facts), TargetVersion: "3.7", Now: w.request(ModeManifest).Now,
+		Snapshot: w.snapshot, InitialCluster: three, Old: oldVoters(w.facts), TargetVersion: "3.7", Now: w.request(noderun.ModeManifest).Now,
 	}
 	for id, name := range w.facts.Data.Source.Voters() {
 		basis.Seen = append(basis.Seen, revision.Evidence{Source: "status of " + name, Revision: 1000, MemberID: id, Voters: w.facts.Data.Source.Voters()})
@@ -300,7 +301,7 @@ func TestAdoptRefuses(t *testing.T) {
 func TestCleared(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "kubeadm-1.37.yaml", single)
-	d := w.plan(t, ModeManifest).Decision
+	d := w.plan(t, noderun.ModeManifest).Decision
 	source := w.facts.Data.Source
 	kit.Must(t, d.checkCleared(source))
 	source.Ahead = d.Revision - source.Proven - 2 // the smallest safe revision is highest + 2
@@ -335,7 +336,7 @@ func TestMakeRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, "kubeadm-1.37.yaml", single)
-			request := w.request(ModeManifest)
+			request := w.request(noderun.ModeManifest)
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			if tc.set == nil {
@@ -354,7 +355,7 @@ func TestMakeRefuses(t *testing.T) {
 func planOfThree(t *testing.T) *Plan {
 	t.Helper()
 	w := newWorld(t, "kubeadm-1.37.yaml", three)
-	request := w.request(ModeManifest)
+	request := w.request(noderun.ModeManifest)
 	request.Members = strings.Split(three, ",")[1:]
 	plan, err := Make(t.Context(), w.facts, request)
 	kit.Must(t, err)
@@ -375,7 +376,7 @@ func reread(t *testing.T, plan *Plan) *Plan {
 func TestMakeAboveEarlierRuns(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "kubeadm-1.37.yaml", "")
-	before := w.plan(t, ModeManifest)
+	before := w.plan(t, noderun.ModeManifest)
 	before.Decision.Revision = 2 * before.Decision.Revision
 	text, err := before.Encode()
 	kit.Must(t, err)
@@ -383,7 +384,7 @@ func TestMakeAboveEarlierRuns(t *testing.T) {
 	for _, committed := range []bool{false, true} {
 		run.State.Committed = committed
 		w.facts.Runs.Runs = []journal.Summary{run}
-		d := w.plan(t, ModeManifest).Decision
+		d := w.plan(t, noderun.ModeManifest).Decision
 		if above := d.Revision >= before.Decision.Revision+revision.Margin; above != committed {
 			t.Errorf("committed %t: %d after %d, %+v", committed, d.Revision, before.Decision.Revision, d.Proof)
 		}

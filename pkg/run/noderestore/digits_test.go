@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -21,7 +22,7 @@ func TestDigitsByData(t *testing.T) {
 		w := newWorld(t, "kubeadm-1.37.yaml", single)
 		w.snapshot = w.path("/root/other.db")
 		kit.Must(t, fixture.Write(w.snapshot, fixture.Options{Root: root, Keys: 60, Bytes: 100_000}))
-		plan := w.plan(t, ModeManifest)
+		plan := w.plan(t, noderun.ModeManifest)
 		noted := slices.ContainsFunc(plan.Notes, func(note string) bool { return strings.Contains(note, "14 digits") })
 		if d := plan.Decision; !d.Proof.Floor || (d.Revision < revision.ShortEnd) != short || noted != short {
 			t.Errorf("keys below %q: %+v, %q", root, d.Proof, plan.Notes)

@@ -124,7 +124,7 @@ func runIn(ctx context.Context, dir, ends string) error {
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	need.Long(t)
-	for _, mode := range []Mode{ModeManifest, ModeSwap} {
+	for _, mode := range []noderun.Mode{noderun.ModeManifest, noderun.ModeSwap} {
 		for _, ends := range []string{commits, fails} {
 			t.Run(string(mode)+", "+ends, func(t *testing.T) {
 				t.Parallel()
@@ -149,7 +149,7 @@ func TestFaults(t *testing.T) {
 
 // try carries out a run on a new node while a system call fails. It returns the calls, the run's output if it
 // has failed, and the differences to the node before the run.
-func try(t *testing.T, mode Mode, ends string, f *syscalls.Fault) (sites []syscalls.Site, left, output string) {
+func try(t *testing.T, mode noderun.Mode, ends string, f *syscalls.Fault) (sites []syscalls.Site, left, output string) {
 	t.Helper()
 	w := newWorld37(t, "kubeadm-1.37.yaml")
 	plan := w.plan(t, mode)

@@ -42,7 +42,7 @@ func FixPaths(ctx context.Context, facts *node.Facts, dryRun bool) (fixes []Path
 	}
 	for _, err := range []error{facts.Runs.Err, facts.Etcd.Err, facts.Etcd.StorageErr} {
 		if err != nil {
-			return nil, hint.New(fmt.Errorf("%w: it is not known which directory etcd uses: %w", ErrChanged, err), "show the next steps: %s", hint.OnNode("status"))
+			return nil, hint.New(fmt.Errorf("%w: it is not known which directory etcd uses: %w", noderun.ErrChanged, err), "show the next steps: %s", hint.OnNode("status"))
 		}
 	}
 
@@ -121,7 +121,7 @@ func restartWith(ctx context.Context, facts *node.Facts, manifest []byte) error 
 func repointed(facts *node.Facts, now topology.Data, h barrier.History) ([]byte, error) {
 	e := facts.Etcd
 	refuse := func(why string) error {
-		return hint.New(fmt.Errorf("%w: %s has a barrier, and %s", ErrChanged, now.Barrier, why), "show the next steps: %s", hint.OnNode("status"))
+		return hint.New(fmt.Errorf("%w: %s has a barrier, and %s", noderun.ErrChanged, now.Barrier, why), "show the next steps: %s", hint.OnNode("status"))
 	}
 
 	switch {
@@ -135,7 +135,7 @@ func repointed(facts *node.Facts, now topology.Data, h barrier.History) ([]byte,
 
 	edits, err := e.File.Manifest.Edits(e.Storage, h.Data, h.Log)
 	if err != nil {
-		return nil, hint.New(fmt.Errorf("%w: %w", ErrChanged, err), "the data is in %s: set that directory in %s", h.Data, e.File.Path)
+		return nil, hint.New(fmt.Errorf("%w: %w", noderun.ErrChanged, err), "the data is in %s: set that directory in %s", h.Data, e.File.Path)
 	}
 	edited, err := e.File.Manifest.Apply(edits...)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -22,21 +23,21 @@ func TestRewriter(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		installer *nodesetup.Installer
-		want      Mode
+		want      noderun.Mode
 	}{
-		"plain kubeadm": {want: ModeManifest},
-		"an installer":  {&nodesetup.Installer{Name: nodesetup.Minikube, Sign: "a file shows it"}, ModeSwap},
+		"plain kubeadm": {want: noderun.ModeManifest},
+		"an installer":  {&nodesetup.Installer{Name: nodesetup.Minikube, Sign: "a file shows it"}, noderun.ModeSwap},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, "kubeadm-1.37.yaml", "")
 			w.facts.Setup = nodesetup.Default()
 			w.facts.Setup.Installer = tc.installer
-			part, err := NewPart(t.Context(), w.facts, "", "20261126T120000Z-4f2a")
-			if err != nil || part.Mode != tc.want || (part.Why != "") != (tc.want == ModeSwap) {
+			part, err := noderun.NewPart(t.Context(), w.facts, "", "20261126T120000Z-4f2a", noderun.Configured{})
+			if err != nil || part.Mode != tc.want || (part.Why != "") != (tc.want == noderun.ModeSwap) {
 				t.Errorf("mode %s because %q: %v", part.Mode, part.Why, err)
 			}
-			if part, err = NewPart(t.Context(), w.facts, ModeManifest, "20261126T120000Z-4f2a"); err != nil || part.Mode != ModeManifest {
+			if part, err = noderun.NewPart(t.Context(), w.facts, noderun.ModeManifest, "20261126T120000Z-4f2a", noderun.Configured{}); err != nil || part.Mode != noderun.ModeManifest {
 				t.Errorf("the user's choice gives mode %s: %v", part.Mode, err)
 			}
 		})
@@ -48,7 +49,7 @@ func TestRewriter(t *testing.T) {
 func TestFixPaths(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "kubeadm-1.37.yaml", single)
-	plan := w.plan(t, ModeManifest)
+	plan := w.plan(t, noderun.ModeManifest)
 	m := w.machine(t, plan)
 	kit.Must(t, m.stage(t.Context()), m.Run.Commit(), m.Run.Finish(journal.Complete))
 	w.facts.Kubelet.Err = controlplane.ErrNoKubelet
@@ -102,7 +103,7 @@ func TestFixPaths(t *testing.T) {
 
 	kit.Must(t, os.Remove(datadir.DBPath(now)))
 	look(original)
-	if _, err := FixPaths(t.Context(), w.facts, false); !errors.Is(err, ErrChanged) {
+	if _, err := FixPaths(t.Context(), w.facts, false); !errors.Is(err, noderun.ErrChanged) {
 		t.Errorf("without data to return to: %v", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/host/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -18,7 +19,7 @@ import (
 func held(t *testing.T, seconds int64) (*machine, string) {
 	t.Helper()
 	w := newWorld(t, "kubeadm-1.37.yaml", single)
-	plan := w.plan(t, ModeManifest)
+	plan := w.plan(t, noderun.ModeManifest)
 	plan.HoldSeconds = seconds
 	m := w.machine(t, plan)
 	return m, filepath.Dir(m.Run.Dir())
@@ -145,7 +146,7 @@ func TestFind(t *testing.T) {
 		kit.Must(t, err)
 		return journal.Summary{Name: name, Plan: text, State: journal.State{Outcome: outcome}}
 	}
-	one, other := w.plan(t, ModeManifest), w.plan(t, ModeManifest)
+	one, other := w.plan(t, noderun.ModeManifest), w.plan(t, noderun.ModeManifest)
 	runs := []journal.Summary{
 		summary("20261126T120000Z-aaaaaa", one, journal.RolledBack),
 		summary("20261126T120100Z-aaaaaa", one, ""),

@@ -10,6 +10,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -38,10 +39,10 @@ func TestOmittedDataDir(t *testing.T) {
 	old := w.plan(t, "").Decision
 	old.DataDirOmitted = true
 	part, err := old.newPart(t.Context(), w.facts, "")
-	if err != nil || part.Mode != ModeSwap || !strings.Contains(part.Why, "Cluster API") {
+	if err != nil || part.Mode != noderun.ModeSwap || !strings.Contains(part.Why, "Cluster API") {
 		t.Errorf("by default: %s, because %q: %v", part.Mode, part.Why, err)
 	}
-	if part, err = old.newPart(t.Context(), w.facts, ModeManifest); err != nil || part.Mode != ModeManifest {
+	if part, err = old.newPart(t.Context(), w.facts, noderun.ModeManifest); err != nil || part.Mode != noderun.ModeManifest {
 		t.Errorf("with an explicit mode: %s, %v", part.Mode, err)
 	}
 

@@ -18,7 +18,6 @@ import (
 // Options control how a plan is carried out. They are not stored in the plan, so a resumed run can have
 // different ones.
 type Options struct {
-	Snapshot string // default: the path in the plan
 	// Kubeconfigs are files with credentials for this node's API server. The first one that the server
 	// accepts is used. Default: kubeadm's files for administrators.
 	Kubeconfigs []string `setting:"kubeconfigs"`
@@ -95,7 +94,7 @@ func open(run *journal.Run, o Options, work noderun.Options) (*machine, error) {
 		Machine: shared, options: o, plan: plan,
 		publishedURLs: map[string]string{}, announceTimeout: announceTimeout, voteTimeout: voteTimeout, turnTimeout: turnTimeout, rollingBack: map[string]bool{}, resumedRollback: run.State().GoingBack,
 	}
-	if m.Part.Mode == ModeSwap && len(m.Part.Replacements) == 0 {
+	if m.Part.Mode == noderun.ModeSwap && len(m.Part.Replacements) == 0 {
 		m.New = m.Old // etcd's manifest is not changed
 	}
 
@@ -108,7 +107,7 @@ func open(run *journal.Run, o Options, work noderun.Options) (*machine, error) {
 
 // data returns the data directory that etcd uses after the cutover.
 func (m *machine) data() string {
-	if m.Part.Mode == ModeSwap {
+	if m.Part.Mode == noderun.ModeSwap {
 		return m.Part.OldData
 	}
 	return m.Part.NewData
@@ -119,7 +118,7 @@ func (m *machine) log() string {
 	switch {
 	case m.Part.NewWAL == "":
 		return datadir.WALDir(m.data())
-	case m.Part.Mode == ModeSwap:
+	case m.Part.Mode == noderun.ModeSwap:
 		return m.Part.OldWAL
 	}
 	return m.Part.NewWAL

@@ -3,7 +3,6 @@ package noderestore
 import (
 	"cmp"
 	"context"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -30,11 +29,11 @@ import (
 type Request struct {
 	Snapshot      string
 	SkipHashCheck bool
-	Members       []string // the other members, each as NAME=URL
-	Destroyed     []string // old members that the user asserts will never run again
-	Mode          Mode     // default: the mode with which a later upgrade of kubeadm keeps the new data directory
-	Downgrade     bool     // the manifests return to the version of the snapshot
-	ManifestsOf   string   // ID of an earlier restore: the manifests that it has replaced return
+	Members       []string     // the other members, each as NAME=URL
+	Destroyed     []string     // old members that the user asserts will never run again
+	Mode          noderun.Mode // default: the mode with which a later upgrade of kubeadm keeps the new data directory
+	Downgrade     bool         // the manifests return to the version of the snapshot
+	ManifestsOf   string       // ID of an earlier restore: the manifests that it has replaced return
 	Now           time.Time
 }
 
@@ -75,9 +74,9 @@ func Make(ctx context.Context, facts *node.Facts, request Request) (*Plan, error
 }
 
 // newPart returns the part of the node with these facts.
-func (d *Decision) newPart(ctx context.Context, facts *node.Facts, mode Mode) (Part, error) {
+func (d *Decision) newPart(ctx context.Context, facts *node.Facts, mode noderun.Mode) (noderun.Part, error) {
 	omitted := d.DataDirOmitted || d.Snapshot.DataDirOmitted
-	return noderun.NewPartFor(ctx, facts, mode, d.ID, noderun.Configured{DataDir: d.Snapshot.DataDir, Omitted: omitted, ClusterAPI: d.ClusterAPI != nil})
+	return noderun.NewPart(ctx, facts, mode, d.ID, noderun.Configured{DataDir: d.Snapshot.DataDir, Omitted: omitted, ClusterAPI: d.ClusterAPI != nil})
 }
 
 // NewPlan returns a plan with a decision, but without a part for a node.
@@ -194,7 +193,7 @@ func (d *Decision) chooseRevision(b Basis) (notes []string, err error) {
 	}
 	d.ClusterID = notation.IDField(cluster.ID)
 
-	r, err := restore.DecideOf(b.File, restore.Config{
+	r, err := restore.Decide(b.File, restore.Config{
 		Path: d.Snapshot.Path, Cluster: cluster, SkipHashCheck: d.Snapshot.SkipHashCheck,
 		Bump:          restore.Bump{Mode: restore.BumpByData},
 		MarkCompacted: true,
@@ -302,18 +301,6 @@ func identify(ctx context.Context, f *snapshot.File, skipHashCheck bool) (Snapsh
 		}
 	}
 	return s, nil
-}
-
-// TakenAt returns when the snapshot at path was taken, according to its content, or else the time of its
-// file.
-func TakenAt(path string, info fs.FileInfo) time.Time {
-	f, err := snapshot.Open(path)
-	if err != nil { // the caller reports it when it opens the snapshot
-		return info.ModTime().UTC().Truncate(time.Second)
-	}
-	defer f.Close()
-	taken, _ := contents.TimeOf(f, info)
-	return taken
 }
 
 // minRaise is the minimum by which a restore raises the revision: a million for each second since the

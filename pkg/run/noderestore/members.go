@@ -113,7 +113,7 @@ func (m *machine) waitMembers(ctx context.Context) error {
 		case value == aborted:
 			return fmt.Errorf("%w: according to the key %s", ErrAborted, m.key())
 		case value != committed && time.Since(since) < m.Straggler:
-			return fmt.Errorf("%w: a quorum is ready, but not %s", ErrEtcd, strings.Join(missing, ", "))
+			return fmt.Errorf("%w: a quorum is ready, but not %s", noderun.ErrEtcd, strings.Join(missing, ", "))
 		}
 
 		for _, name := range missing {

@@ -18,8 +18,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	kube "k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/host/apiserver"
-	"github.com/etcd-restore/etcd-restore/pkg/host/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
@@ -138,7 +138,7 @@ func (m *machine) joined(ctx context.Context, exists func(name string) bool) []*
 	own := m.nodeName()
 	found := map[string]*joined{}
 	if kubelet, err := (kubeadm.Node{}).Kubelet(); err == nil || m.Part.Static() { // otherwise this machine has no kubelet, and so no Node
-		found[own] = &joined{node: controlPlaneNode(own, cmp.Or(kubelet.RuntimeEndpoint, cri.DefaultEndpoint))}
+		found[own] = &joined{node: controlPlaneNode(own, cmp.Or(kubelet.RuntimeEndpoint, nodesetup.DefaultRuntimeEndpoint))}
 	}
 
 	_ = m.readReplaced(ctx, func(view *keyspace.View) error { // the data may be damaged, which may be the reason for the restore

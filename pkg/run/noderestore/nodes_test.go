@@ -20,7 +20,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/scheme"
 
-	"github.com/etcd-restore/etcd-restore/pkg/host/cri"
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -103,7 +104,7 @@ func TestRegisterNodes(t *testing.T) {
 		}
 		return n
 	}
-	bare := controlPlaneNode("cp1", cri.DefaultEndpoint)
+	bare := controlPlaneNode("cp1", nodesetup.DefaultRuntimeEndpoint)
 	for name, tc := range map[string]struct {
 		known []string
 		stale bool
@@ -124,7 +125,7 @@ func TestRegisterNodes(t *testing.T) {
 				node("cp1", "10.0.0.0/24"), node("w1", "10.0.1.0/24"), node("w2", "10.0.2.0/24"), drivers("w1"), drivers("w2"), drivers("gone"),
 			}}))
 			w.oldData(t, single)
-			plan := w.plan(t, ModeManifest)
+			plan := w.plan(t, noderun.ModeManifest)
 			if tc.stale {
 				plan.Decision.Proof.Highest += 1_000_000
 			}
@@ -177,7 +178,7 @@ func TestJoinedStopsAtSnapshot(t *testing.T) {
 			if tc.otherHistory {
 				write(fixture.Value{Key: "/other", Value: []byte("x")})
 			}
-			all := w.registering(t, w.plan(t, ModeManifest)).joined(t.Context(), func(name string) bool { return name != tc.missing && name != "w1" })
+			all := w.registering(t, w.plan(t, noderun.ModeManifest)).joined(t.Context(), func(name string) bool { return name != tc.missing && name != "w1" })
 			if got := slices.ContainsFunc(all, func(j *joined) bool { return j.node.Name == "w1" }); got != tc.readsAll {
 				t.Errorf("the Node from before the snapshot was read: %t", got)
 			}
@@ -189,7 +190,7 @@ func TestJoinedStopsAtSnapshot(t *testing.T) {
 func (w *world) registering(t *testing.T, plan *Plan) *machine {
 	t.Helper()
 	m := bare(plan)
-	m.Run, m.Prefix = w.machine(t, w.plan(t, ModeManifest)).Run, "/registry"
+	m.Run, m.Prefix = w.machine(t, w.plan(t, noderun.ModeManifest)).Run, "/registry"
 	kit.Must(t, m.Run.Commit())
 	m.Kubeconfigs = []string{w.path("/admin.conf")}
 	w.write(t, "/admin.conf", `{apiVersion: v1, kind: Config, current-context: x, contexts: [{name: x, context: {cluster: x, user: x}}],

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/kube/contents"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -28,7 +29,7 @@ func TestNotedDataDir(t *testing.T) {
 	} {
 		file := filepath.Join(t.TempDir(), "snapshot.db")
 		kit.Must(t, fixture.Write(file, fixture.Options{Keys: 60, Bytes: 100_000, Also: also}))
-		f, err := snapshot.Open(file)
+		f, err := snapshot.OpenContext(t.Context(), file)
 		kit.Must(t, err)
 		defer f.Close()
 		s, err := identify(t.Context(), f, false)
@@ -59,7 +60,11 @@ func TestTakenAt(t *testing.T) {
 		kit.Must(t, os.Chtimes(path, copied, copied))
 		info, err := os.Stat(path)
 		kit.Must(t, err)
-		if got := TakenAt(path, info); !got.Equal(c.want) {
+		file, err := snapshot.OpenContext(t.Context(), path)
+		kit.Must(t, err)
+		got, _ := contents.TimeOf(file, info)
+		file.Close()
+		if !got.Equal(c.want) {
 			t.Errorf("got %s, want %s", got, c.want)
 		}
 	}

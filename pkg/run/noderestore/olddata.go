@@ -62,7 +62,7 @@ func (m *machine) abandon(ctx context.Context) error {
 
 // OldData is the data directory that a committed run has replaced.
 type OldData struct {
-	Mode     Mode
+	Mode     noderun.Mode
 	Replaced string // ID of the restore, if it has also replaced manifests; otherwise ""
 	dir, wal string
 	file     string // path for a snapshot of the old data
@@ -113,7 +113,7 @@ func (p *Plan) OldDataDir() string {
 func movedBy(run journal.Summary, dir string) string {
 	var rejoin struct {
 		Aside string
-		Node  Part
+		Node  noderun.Part
 	}
 	if err := json.Unmarshal(run.Plan, &rejoin); err == nil && rejoin.Aside != "" && rejoin.Node.NewData == dir && noderun.IsThere(rejoin.Aside) {
 		return rejoin.Aside

@@ -59,10 +59,10 @@ func newTestCluster(t *testing.T, size int) *testCluster {
 	}
 	for _, e := range p.cluster.Members {
 		dir := t.TempDir()
-		part := Part{Member: e.Name, Mode: ModeSwap, OldData: e.DataDir, NewData: filepath.Join(dir, "new"), Folder: filepath.Join(dir, "manifests"), Parked: filepath.Join(dir, "parked")}
+		part := noderun.Part{Member: e.Name, Mode: noderun.ModeSwap, OldData: e.DataDir, NewData: filepath.Join(dir, "new"), Folder: filepath.Join(dir, "manifests"), Parked: filepath.Join(dir, "parked")}
 		kit.Must(t, errors.Join(os.Mkdir(part.Folder, 0o700), os.Mkdir(part.Parked, 0o700)))
 		for _, name := range nodesetup.Components() {
-			part.Manifests = append(part.Manifests, Manifest{Component: name, File: name + ".yaml", Namespace: "kube-system", Pod: name})
+			part.Manifests = append(part.Manifests, noderun.Manifest{Component: name, File: name + ".yaml", Namespace: "kube-system", Pod: name})
 			kit.Must(t, os.WriteFile(filepath.Join(part.Parked, name+".yaml"), nil, 0o600))
 		}
 		plan := &Plan{APIVersion: APIVersion, Kind: Kind, Decision: d, Node: part}

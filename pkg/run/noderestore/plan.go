@@ -30,23 +30,17 @@ const (
 	Kind       = "NodePlan"
 )
 
-var (
-	// ErrPlan is returned if a file is not a plan, or not a plan for this node.
-	ErrPlan = errors.New("not a plan for this node")
-	// ErrChanged is returned if the node has changed since the plan was made.
-	ErrChanged = noderun.ErrChanged
-	// ErrSwap is returned if the directories cannot exchange their names.
-	ErrSwap = noderun.ErrSwap
-)
+// ErrPlan is returned if a file is not a plan, or not a plan for this node.
+var ErrPlan = errors.New("not a plan for this node")
 
 // Plan describes everything that a restore will do on a node.
 type Plan struct {
-	APIVersion string    `json:"apiVersion"`
-	Kind       string    `json:"kind"`
-	Created    time.Time `json:"created"`
-	Decision   Decision  `json:"decision"`
-	Node       Part      `json:"node"` // empty if the plan only contains a decision
-	Notes      []string  `json:"notes"`
+	APIVersion string       `json:"apiVersion"`
+	Kind       string       `json:"kind"`
+	Created    time.Time    `json:"created"`
+	Decision   Decision     `json:"decision"`
+	Node       noderun.Part `json:"node"` // empty if the plan only contains a decision
+	Notes      []string     `json:"notes"`
 
 	// HoldSeconds is how long a run waits for journal.Go after it has staged. If it is 0, the run does not
 	// wait.
@@ -123,29 +117,6 @@ type Voter struct {
 	Name string `json:"name"`
 }
 
-type (
-	// Part is the part of a plan for one node. All paths are paths on the node.
-	Part = noderun.Part
-	// Manifest describes a manifest of the control plane at the time of the plan.
-	Manifest = noderun.Manifest
-	// Served records which servers were ready when the plan was made.
-	Served = noderun.Served
-	// Mode is the way in which etcd gets the new data directory.
-	Mode = noderun.Mode
-)
-
-// The modes.
-const (
-	ModeManifest = noderun.ModeManifest
-	ModeSwap     = noderun.ModeSwap
-)
-
-// NewPart returns the part of a plan for the node with these facts. If mode is "", NewPart chooses the mode
-// with which a later upgrade of kubeadm keeps the new data directory, as far as the manifest shows that.
-func NewPart(ctx context.Context, facts *node.Facts, mode Mode, id string) (Part, error) {
-	return noderun.NewPart(ctx, facts, mode, id, "")
-}
-
 // Encode returns the plan as JSON, for a file.
 func (p *Plan) Encode() ([]byte, error) { return notation.EncodeDocument(p) }
 
@@ -160,7 +131,7 @@ func Decode(text []byte) (*Plan, error) {
 	}
 
 	m := p.Node.Mode
-	knownMode := m == ModeManifest || m == ModeSwap
+	knownMode := m == noderun.ModeManifest || m == noderun.ModeSwap
 	needsMode := !p.Node.Empty() && p.Node.Runs(controlplane.Etcd)
 	if !knownMode && (m != "" || needsMode) {
 		return nil, fmt.Errorf("%w: there is no mode %q", ErrPlan, m)
@@ -234,7 +205,7 @@ func (d *Decision) Digest() (string, error) {
 // plan's. After an error, only the decision in the plan is valid.
 func (p *Plan) Adopt(ctx context.Context, facts *node.Facts) error {
 	was := p.Node
-	p.Node = Part{}
+	p.Node = noderun.Part{}
 	part, err := p.Decision.newPart(ctx, facts, was.Mode)
 	if err != nil {
 		return err
@@ -248,7 +219,7 @@ func (p *Plan) Adopt(ctx context.Context, facts *node.Facts) error {
 
 	if was.Member == part.Member {
 		if changed := was.Differences(&part); len(changed) > 0 {
-			return hint.New(fmt.Errorf("%w: %s", ErrChanged, strings.Join(changed, "; ")), "make a new plan")
+			return hint.New(fmt.Errorf("%w: %s", noderun.ErrChanged, strings.Join(changed, "; ")), "make a new plan")
 		}
 		part.Why = was.Why
 	}

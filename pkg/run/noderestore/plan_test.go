@@ -11,13 +11,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // A plan is the same after encoding and decoding.
 func TestEncodeDecode(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []Mode{ModeManifest, ModeSwap} {
+	for _, mode := range []noderun.Mode{noderun.ModeManifest, noderun.ModeSwap} {
 		plan := newWorld(t, "kubeadm-1.37.yaml", single).plan(t, mode)
 		text, err := plan.Encode()
 		kit.Must(t, err)
@@ -34,7 +35,7 @@ func TestEncodeDecode(t *testing.T) {
 
 func TestDecodeRefuses(t *testing.T) {
 	t.Parallel()
-	plan := newWorld(t, "kubeadm-1.37.yaml", single).plan(t, ModeManifest)
+	plan := newWorld(t, "kubeadm-1.37.yaml", single).plan(t, noderun.ModeManifest)
 	text, err := plan.Encode()
 	kit.Must(t, err)
 	for name, tc := range map[string][2]string{
@@ -78,7 +79,7 @@ func TestDecodeRefuses(t *testing.T) {
 func TestDigest(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "kubeadm-1.37.yaml", three)
-	request := w.request(ModeManifest)
+	request := w.request(noderun.ModeManifest)
 	request.Members = strings.Split(three, ",")[1:2]
 	request.Destroyed = []string{"cp3"}
 	plan, err := Make(t.Context(), w.facts, request)

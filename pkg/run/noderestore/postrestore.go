@@ -177,7 +177,7 @@ func (m *machine) removeHelpers(ctx context.Context) error {
 		inUse[path.Base(key)] = true
 	}
 	_ = m.AskAPI(ctx, func(client *apiserver.Client, ctx context.Context) error {
-		return client.RemoveOtherHelpers(ctx, m.Run.State().Begun, inUse)
+		return client.RemoveHelpers(ctx, m.Run.State().Begun, inUse)
 	})
 	return ctx.Err()
 }

@@ -25,13 +25,10 @@ import (
 // a restore has replaced. The new manifests are written while the old cluster still runs, next to the disabled ones.
 // They take effect with the data: etcd's before the commit point, and the others after it.
 
-// ErrDowngrade is returned if the control plane cannot return to the version of the snapshot.
-var ErrDowngrade = downgrade.ErrRefused
-
 // replacer determines the replacements for the manifests of this node.
 type replacer struct {
 	decision *Decision
-	part     *Part
+	part     *noderun.Part
 	current  func(component string) (staticpod.File, error)
 	past     *downgrade.Past // nil: it is read from the snapshot
 	snapshot string
@@ -75,7 +72,7 @@ func sameReplacements(planned, found []noderun.Replacement) error {
 	if slices.EqualFunc(planned, found, func(a, b noderun.Replacement) bool { return a.Component == b.Component && a.SHA256 == b.SHA256 }) {
 		return nil
 	}
-	return hint.New(fmt.Errorf("%w: it would get other manifests than planned", ErrChanged), "make a new plan")
+	return hint.New(fmt.Errorf("%w: it would get other manifests than planned", noderun.ErrChanged), "make a new plan")
 }
 
 // find returns the replacements. An etcd on a host of its own or in a systemd unit has none, because kubeadm does not
@@ -112,7 +109,7 @@ func (r replacer) node() (downgrade.Node, error) {
 		n.Dir = root + nodesetup.KubernetesDir
 	}
 
-	if r.part.Mode == ModeSwap {
+	if r.part.Mode == noderun.ModeSwap {
 		n.Data = r.part.OldData
 		n.WAL = r.part.OldWAL
 	}
@@ -126,7 +123,7 @@ func (r replacer) node() (downgrade.Node, error) {
 			}
 			n.Current[pod.Component] = file.Manifest
 		case pod.Component != controlplane.Etcd:
-			return n, hint.New(fmt.Errorf("%w: %s runs %s, and only static pods can be exchanged", ErrDowngrade, pod.File, pod.Component),
+			return n, hint.New(fmt.Errorf("%w: %s runs %s, and only static pods can be exchanged", downgrade.ErrRefused, pod.File, pod.Component),
 				"install the old programs yourself, and restore without --downgrade")
 		}
 	}
@@ -170,7 +167,7 @@ func (r replacer) replacedBy(n downgrade.Node, id string) (all []downgrade.Manif
 	for _, replaced := range plan.Node.Replacements {
 		m := downgrade.Manifest{Component: replaced.Component, Source: "run " + id}
 		if n.Current[m.Component] == nil {
-			return nil, fmt.Errorf("%w: %s is no longer a static pod", ErrChanged, m.Component)
+			return nil, fmt.Errorf("%w: %s is no longer a static pod", noderun.ErrChanged, m.Component)
 		}
 
 		text, err := run.Read(r.runs, plan.Node.Pod(m.Component).File)

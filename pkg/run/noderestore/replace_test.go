@@ -80,7 +80,7 @@ func manifestsOf(t *testing.T, w *world) map[string]string {
 	return texts
 }
 
-func (w *world) downgrade(t *testing.T, mode Mode) *Plan {
+func (w *world) downgrade(t *testing.T, mode noderun.Mode) *Plan {
 	t.Helper()
 	request := w.request(mode)
 	request.Downgrade = true
@@ -96,7 +96,7 @@ func (m *machine) exchangeManifests(ctx context.Context) error {
 			return err
 		}
 	}
-	if m.Part.Mode == ModeManifest {
+	if m.Part.Mode == noderun.ModeManifest {
 		return m.edit(ctx)
 	}
 	return nil
@@ -126,7 +126,7 @@ func withData(manifests map[string]string, old, dir string) map[string]string {
 func TestReplace(t *testing.T) {
 	t.Parallel()
 	need.Long(t)
-	for _, mode := range []Mode{ModeManifest, ModeSwap} {
+	for _, mode := range []noderun.Mode{noderun.ModeManifest, noderun.ModeSwap} {
 		for _, components := range [][]string{{"etcd"}, {"kube-apiserver"}, {"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"}} {
 			w, old := upgraded(t, components...)
 			newer := manifestsOf(t, w)
@@ -166,7 +166,7 @@ func TestReplaceKilled(t *testing.T) {
 	t.Parallel()
 	need.Long(t)
 	w, _ := upgraded(t, "etcd", "kube-apiserver")
-	m := w.machine(t, w.downgrade(t, ModeManifest))
+	m := w.machine(t, w.downgrade(t, noderun.ModeManifest))
 	kit.Must(t, m.Keep(t.Context()))
 	before, enabled := tree(t, w.dir), manifestsOf(t, w)
 	kit.Must(t, m.stageReplacements(t.Context()))
@@ -198,7 +198,7 @@ func TestReplaceKilled(t *testing.T) {
 func TestReplaceAsPlanned(t *testing.T) {
 	t.Parallel()
 	w, old := upgraded(t, "kube-apiserver")
-	plan := w.downgrade(t, ModeManifest)
+	plan := w.downgrade(t, noderun.ModeManifest)
 	text, err := plan.Encode()
 	if kit.Must(t, err); strings.Contains(string(text), "kind: Pod") {
 		t.Errorf("the plan contains a manifest: %s", text)
@@ -206,10 +206,10 @@ func TestReplaceAsPlanned(t *testing.T) {
 	w.write(t, backup+"kube-apiserver.yaml", old["kube-apiserver.yaml"]+"# changed\n")
 	m := w.machine(t, plan)
 	kit.Must(t, m.Keep(t.Context()))
-	if err := m.stageReplacements(t.Context()); !errors.Is(err, ErrChanged) {
+	if err := m.stageReplacements(t.Context()); !errors.Is(err, noderun.ErrChanged) {
 		t.Errorf("staged: %v", err)
 	}
-	if err := plan.Adopt(t.Context(), w.facts); !errors.Is(err, ErrChanged) {
+	if err := plan.Adopt(t.Context(), w.facts); !errors.Is(err, noderun.ErrChanged) {
 		t.Errorf("adopted: %v", err)
 	}
 }
@@ -232,9 +232,9 @@ func TestDescribe(t *testing.T) {
 func TestNothingToReplace(t *testing.T) {
 	t.Parallel()
 	w, _ := upgraded(t)
-	request := w.request(ModeManifest)
+	request := w.request(noderun.ModeManifest)
 	request.Downgrade = true
-	if _, err := Make(t.Context(), w.facts, request); !errors.Is(err, ErrDowngrade) {
+	if _, err := Make(t.Context(), w.facts, request); !errors.Is(err, downgrade.ErrRefused) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -3,6 +3,7 @@ package noderestore
 import (
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/rendezvous"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
@@ -20,7 +21,7 @@ func TestLeftBehind(t *testing.T) {
 	here, there := members[0], members[1]
 	m := bare(&Plan{
 		Decision: Decision{Token: "new", InitialCluster: "cp1=" + here.PeerURL + ",cp2=" + there.PeerURL},
-		Node:     Part{Member: "cp1"},
+		Node:     noderun.Part{Member: "cp1"},
 	})
 	m.meetingPlace = func() (string, rendezvous.Files, error) {
 		return "", rendezvous.Files{Cert: certs.Cert("peer"), Key: certs.Key("peer"), CA: certs.CA()}, nil

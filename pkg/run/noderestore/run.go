@@ -17,9 +17,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
 )
 
-// ErrFinished is returned for a run that has ended.
-var ErrFinished = noderun.ErrFinished
-
 // Run carries out a plan as a new run in folder. If a step fails before the commit point, all steps are
 // undone. See workflow.Run for the errors.
 func Run(ctx context.Context, folder *journal.Folder, plan *Plan, o Options) (*journal.Run, error) {
@@ -39,7 +36,7 @@ func Run(ctx context.Context, folder *journal.Folder, plan *Plan, o Options) (*j
 // checkTargets checks that the new directories do not exist. A run treats data of the plan's cluster as the
 // remains of an interrupted process, and removes it. If the plan was carried out before, that would be the
 // data that etcd is using (I3).
-func checkTargets(p *Part) error {
+func checkTargets(p *noderun.Part) error {
 	for _, dir := range []string{p.NewData, p.NewWAL} {
 		if dir == "" {
 			continue
@@ -147,14 +144,14 @@ const (
 // Steps returns the names of all steps of a restore, as recorded in the journal. A run has only one of the
 // two cutover steps, and only a run that exchanges manifests has stage/replacements.
 func Steps() []string {
-	steps := func(mode Mode) []string {
-		etcd := []Manifest{{Component: controlplane.Etcd, File: "etcd.yaml"}}
-		part := &Part{Mode: mode, Manifests: etcd, Replacements: []noderun.Replacement{{Component: controlplane.Etcd}}}
+	steps := func(mode noderun.Mode) []string {
+		etcd := []noderun.Manifest{{Component: controlplane.Etcd, File: "etcd.yaml"}}
+		part := &noderun.Part{Mode: mode, Manifests: etcd, Replacements: []noderun.Replacement{{Component: controlplane.Etcd}}}
 		m := &machine{plan: &Plan{HoldSeconds: 1}, Machine: &noderun.Machine{Server: "the node's own", Part: part}}
 		return workflow.Names(m.phases())
 	}
-	all := steps(ModeManifest)
-	for i, step := range steps(ModeSwap) {
+	all := steps(noderun.ModeManifest)
+	for i, step := range steps(noderun.ModeSwap) {
 		if !slices.Contains(all, step) {
 			all = slices.Insert(all, i, step)
 		}

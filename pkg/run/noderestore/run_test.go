@@ -26,7 +26,7 @@ import (
 func TestRunThatCannotBegin(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "kubeadm-1.37.yaml", single)
-	plan := w.plan(t, ModeManifest)
+	plan := w.plan(t, noderun.ModeManifest)
 	plan.Node.Folder = w.path("/nowhere") // a directory without manifests
 	before := tree(t, w.dir)
 	folder, err := journal.Open(filepath.Join(t.TempDir(), "runs"), journal.Options{})
@@ -52,7 +52,7 @@ func TestRunThatCannotBegin(t *testing.T) {
 func TestRollbackOfNothing(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "kubeadm-1.37.yaml", single)
-	m := w.machine(t, w.plan(t, ModeManifest))
+	m := w.machine(t, w.plan(t, noderun.ModeManifest))
 	kit.Must(t, os.RemoveAll(w.path("/etc")))
 	kit.Must(t, Rollback(t.Context(), m.Run, Options{Progress: quiet{}}))
 	if state := m.Run.State(); state.Outcome != journal.RolledBack {
@@ -66,7 +66,7 @@ func TestRunTwice(t *testing.T) {
 	t.Parallel()
 	for _, manifest := range []string{"kubeadm-1.37.yaml", "patched.yaml"} { // patched.yaml has a separate log directory
 		w := newWorld37(t, manifest)
-		plan, m := w.staging(t, ModeManifest)
+		plan, m := w.staging(t, noderun.ModeManifest)
 		kit.Must(t, m.stage(t.Context()))
 		before := tree(t, w.dir)
 		folder, err := journal.Open(filepath.Join(t.TempDir(), "runs"), journal.Options{})
@@ -90,7 +90,7 @@ func TestFinished(t *testing.T) {
 		"resume":   func() error { return Resume(t.Context(), m.Run, Options{}) },
 		"rollback": func() error { return Rollback(t.Context(), m.Run, Options{}) },
 	} {
-		if err := do(); !errors.Is(err, ErrFinished) || !strings.Contains(err.Error(), "rolled back") {
+		if err := do(); !errors.Is(err, noderun.ErrFinished) || !strings.Contains(err.Error(), "rolled back") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -100,12 +100,12 @@ func TestFinished(t *testing.T) {
 // leaves no other directories.
 func TestAbandon(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []Mode{ModeManifest, ModeSwap} {
+	for _, mode := range []noderun.Mode{noderun.ModeManifest, noderun.ModeSwap} {
 		w := newWorld(t, "kubeadm-1.37.yaml", single)
 		m := w.machine(t, w.plan(t, mode))
 		kit.Must(t, m.Keep(t.Context()))
 		kit.Must(t, m.takeOut(t.Context()))
-		if mode == ModeManifest {
+		if mode == noderun.ModeManifest {
 			kit.Must(t, m.edit(t.Context()))
 		}
 		if err := m.abandon(t.Context()); !errors.Is(err, journal.ErrOrder) {
@@ -119,7 +119,7 @@ func TestAbandon(t *testing.T) {
 		for _, manifest := range m.Part.Manifests {
 			text, err := os.ReadFile(filepath.Join(m.Part.Folder, manifest.File))
 			kit.Must(t, err)
-			changed := mode == ModeManifest && manifest.Component == controlplane.Etcd
+			changed := mode == noderun.ModeManifest && manifest.Component == controlplane.Etcd
 			if (noderun.Digest(text) != manifest.SHA256) != changed || changed != strings.Contains(string(text), m.Part.NewData) {
 				t.Errorf("%s: %s: %s", mode, manifest.File, text)
 			}
@@ -132,7 +132,7 @@ func TestAbandon(t *testing.T) {
 
 func TestOldData(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []Mode{ModeManifest, ModeSwap} {
+	for _, mode := range []noderun.Mode{noderun.ModeManifest, noderun.ModeSwap} {
 		t.Run(string(mode), func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, "kubeadm-1.37.yaml", single)
@@ -141,7 +141,7 @@ func TestOldData(t *testing.T) {
 			if _, err := OldDataOf(m.Run); !errors.Is(err, ErrNotCommitted) {
 				t.Errorf("not committed: %v", err)
 			}
-			if mode == ModeSwap {
+			if mode == noderun.ModeSwap {
 				kit.Must(t, m.stage(t.Context()))
 				kit.Must(t, m.swap(t.Context()))
 			}
@@ -170,7 +170,7 @@ func TestOldData(t *testing.T) {
 func TestOldDataWithoutEtcd(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "kubeadm-1.37.yaml", single)
-	plan := w.plan(t, ModeManifest)
+	plan := w.plan(t, noderun.ModeManifest)
 	plan.Node.OldData, plan.Node.NewData = "", ""
 	m := w.machine(t, plan)
 	kit.Must(t, errors.Join(m.Run.Intent("a/b"), m.Run.Done("a/b"), m.Run.Commit()))
@@ -187,7 +187,7 @@ func TestOldDataWithoutEtcd(t *testing.T) {
 func TestOldDataMoved(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "kubeadm-1.37.yaml", single)
-	m := w.machine(t, w.plan(t, ModeManifest))
+	m := w.machine(t, w.plan(t, noderun.ModeManifest))
 	kit.Must(t, errors.Join(m.Run.Intent("a/b"), m.Run.Done("a/b"), m.Run.Commit()))
 	aside := m.Part.OldData + "-replaced"
 	folder, err := journal.Open(filepath.Join(t.TempDir(), "runs"), journal.Options{})
@@ -213,7 +213,7 @@ func TestOldDataMoved(t *testing.T) {
 func TestOldDataOfSeveral(t *testing.T) {
 	t.Parallel()
 	m := newWorld(t, "kubeadm-1.37.yaml", three)
-	plan, err := Make(t.Context(), m.facts, m.request(ModeManifest))
+	plan, err := Make(t.Context(), m.facts, m.request(noderun.ModeManifest))
 	kit.Must(t, err)
 	work := m.machine(t, plan)
 	kit.Must(t, errors.Join(work.Run.Intent("a/b"), work.Run.Done("a/b"), work.Run.Commit()))

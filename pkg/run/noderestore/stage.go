@@ -1,7 +1,6 @@
 package noderestore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,7 +54,7 @@ func (m *machine) stage(ctx context.Context) error {
 	if done.Revision.Restored != d.Revision { // check this before any component is stopped
 		return hint.New(fmt.Errorf("%w: its snapshot and bump result in revision %d instead of %d", ErrPlan, done.Revision.Restored, d.Revision), "make a new plan")
 	}
-	if m.Part.Mode == ModeSwap {
+	if m.Part.Mode == noderun.ModeSwap {
 		return m.tryExchange()
 	}
 	return nil
@@ -76,16 +75,16 @@ func (m *machine) tryExchange() error {
 	}
 
 	if errors.Is(err, durable.ErrNoExchange) && m.Part.Service() == "" {
-		err = hint.New(fmt.Errorf("%w: %w", ErrSwap, err), "%s", kubeadm.Node{}.Setup().Installer.NoSwap())
+		err = hint.New(fmt.Errorf("%w: %w", noderun.ErrSwap, err), "%s", kubeadm.Node{}.Setup().Installer.NoSwap())
 	}
 	return errors.Join(err, m.FS.RemoveAll(probe))
 }
 
 // snapshot returns the current path of the plan's snapshot.
-func (m *machine) snapshot() string { return cmp.Or(m.options.Snapshot, m.plan.Decision.Snapshot.Path) }
+func (m *machine) snapshot() string { return m.plan.Decision.Snapshot.Path }
 
 // target returns the directories for the new data of a node.
-func target(p *Part) restore.Target {
+func target(p *noderun.Part) restore.Target {
 	t := restore.Target{Member: p.Member, DataDir: p.NewData, WALDir: p.NewWAL, Like: p.OldData}
 	if _, err := os.Stat(t.Like); errors.Is(err, fs.ErrNotExist) {
 		t.Like = "" // the old directory is missing, so the new one belongs to root

@@ -46,7 +46,7 @@ func tree(t *testing.T, dir string) map[string]string {
 	return found
 }
 
-func (w *world) staging(t *testing.T, mode Mode) (*Plan, *machine) {
+func (w *world) staging(t *testing.T, mode noderun.Mode) (*Plan, *machine) {
 	t.Helper()
 	plan := w.plan(t, mode)
 	m := bare(plan)
@@ -58,13 +58,13 @@ func TestStage(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		manifest string
-		mode     Mode
+		mode     noderun.Mode
 	}{
-		"kubeadm":                        {"kubeadm-1.37.yaml", ModeManifest},
-		"swap":                           {"kubeadm-1.37.yaml", ModeSwap},
-		"separate log directory":         {"patched.yaml", ModeManifest},
-		"both below one volume":          {"by-hand.yaml", ModeManifest},
-		"both below one volume, swapped": {"by-hand.yaml", ModeSwap},
+		"kubeadm":                        {"kubeadm-1.37.yaml", noderun.ModeManifest},
+		"swap":                           {"kubeadm-1.37.yaml", noderun.ModeSwap},
+		"separate log directory":         {"patched.yaml", noderun.ModeManifest},
+		"both below one volume":          {"by-hand.yaml", noderun.ModeManifest},
+		"both below one volume, swapped": {"by-hand.yaml", noderun.ModeSwap},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -97,7 +97,7 @@ func TestStage(t *testing.T) {
 func TestStageRefusesAnotherRevision(t *testing.T) {
 	t.Parallel()
 	w := newWorld37(t, "kubeadm-1.37.yaml")
-	plan, m := w.staging(t, ModeManifest)
+	plan, m := w.staging(t, noderun.ModeManifest)
 	plan.Decision.Proof.Bump = 0
 	if err := m.stage(t.Context()); !errors.Is(err, ErrPlan) {
 		t.Errorf("got %v", err)
@@ -118,7 +118,7 @@ func TestStageKeepsParents(t *testing.T) {
 	t.Parallel()
 	w := newWorld37(t, "by-hand.yaml")
 	kit.Must(t, os.Chmod(w.path("/srv/etcd"), 0o751))
-	plan, m := w.staging(t, ModeManifest)
+	plan, m := w.staging(t, noderun.ModeManifest)
 	kit.Must(t, m.stage(t.Context()))
 	if info, err := os.Stat(filepath.Dir(plan.Node.NewData)); err != nil || info.Mode().Perm() != 0o751 {
 		t.Errorf("%v, %v", info.Mode(), err)
@@ -133,7 +133,7 @@ func TestStageKilled(t *testing.T) {
 			t.Parallel()
 			w := newWorld37(t, manifest)
 			before := tree(t, w.dir)
-			plan, m := w.staging(t, ModeManifest)
+			plan, m := w.staging(t, noderun.ModeManifest)
 			count := stageInChild(t, plan, 0)
 			kit.Must(t, m.unstage(t.Context()))
 			if count < 15 {
@@ -165,7 +165,7 @@ func TestUnstageKilled(t *testing.T) {
 			t.Parallel()
 			w := newWorld37(t, manifest)
 			before := tree(t, w.dir)
-			_, m := w.staging(t, ModeManifest)
+			_, m := w.staging(t, noderun.ModeManifest)
 			for n := 1; ; n++ {
 				kit.Must(t, m.stage(t.Context()))
 				killed := m.killedAt(t, n, m.unstage)
@@ -189,29 +189,31 @@ func TestKeepsOtherData(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		manifest string
-		put      func(*testing.T, *world, *Part)
+		put      func(*testing.T, *world, *noderun.Part)
 	}{
-		"data of another cluster": {"kubeadm-1.37.yaml", func(t *testing.T, w *world, p *Part) { kit.Must(t, os.CopyFS(p.NewData, os.DirFS(p.OldData))) }},
-		"a log of another cluster": {"patched.yaml", func(t *testing.T, w *world, p *Part) {
+		"data of another cluster": {"kubeadm-1.37.yaml", func(t *testing.T, w *world, p *noderun.Part) { kit.Must(t, os.CopyFS(p.NewData, os.DirFS(p.OldData))) }},
+		"a log of another cluster": {"patched.yaml", func(t *testing.T, w *world, p *noderun.Part) {
 			kit.Must(t, os.MkdirAll(filepath.Dir(p.NewWAL), 0o700))
 			kit.Must(t, os.CopyFS(p.NewWAL, os.DirFS(p.OldWAL)))
 		}},
-		"something else": {"kubeadm-1.37.yaml", func(t *testing.T, w *world, p *Part) {
+		"something else": {"kubeadm-1.37.yaml", func(t *testing.T, w *world, p *noderun.Part) {
 			kit.Must(t, os.Mkdir(p.NewData, 0o700))
 			kit.Must(t, os.WriteFile(filepath.Join(p.NewData, "precious"), []byte("x"), 0o600))
 		}},
-		"a database without a log": {"kubeadm-1.37.yaml", func(t *testing.T, w *world, p *Part) {
+		"a database without a log": {"kubeadm-1.37.yaml", func(t *testing.T, w *world, p *noderun.Part) {
 			kit.Must(t, os.MkdirAll(filepath.Dir(datadir.DBPath(p.NewData)), 0o700))
 			text, err := os.ReadFile(datadir.DBPath(p.OldData))
 			kit.Must(t, err)
 			kit.Must(t, os.WriteFile(datadir.DBPath(p.NewData), text, 0o600))
 		}},
-		"a file": {"kubeadm-1.37.yaml", func(t *testing.T, w *world, p *Part) { kit.Must(t, os.WriteFile(p.NewData, []byte("x"), 0o600)) }},
+		"a file": {"kubeadm-1.37.yaml", func(t *testing.T, w *world, p *noderun.Part) {
+			kit.Must(t, os.WriteFile(p.NewData, []byte("x"), 0o600))
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld37(t, tc.manifest)
-			plan, m := w.staging(t, ModeManifest)
+			plan, m := w.staging(t, noderun.ModeManifest)
 			tc.put(t, w, &plan.Node)
 			before := tree(t, w.dir)
 			if err := m.stage(t.Context()); err == nil {

@@ -15,12 +15,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 )
 
-var (
-	// ErrEtcd is returned if etcd does not become ready as planned.
-	ErrEtcd = noderun.ErrEtcd
-	// ErrAborted is returned if another node rolls back.
-	ErrAborted = reason.New(reason.AbortedByPeer, "the restore was aborted by another node")
-)
+// ErrAborted is returned if another node rolls back.
+var ErrAborted = reason.New(reason.AbortedByPeer, "the restore was aborted by another node")
 
 // startEtcd starts etcd with the new directory and waits until it is ready in the new cluster, at the
 // planned revision. That needs a quorum.
@@ -30,7 +26,7 @@ func (m *machine) startEtcd(ctx context.Context) error {
 	}
 	// Without data in that directory, etcd would create a new cluster.
 	if id, err := clusterOf(m.data(), m.log()); err != nil || id != m.plan.Decision.ClusterID {
-		return errors.Join(fmt.Errorf("%w: %s does not contain cluster %s", ErrEtcd, m.data(), m.plan.Decision.ClusterID), err)
+		return errors.Join(fmt.Errorf("%w: %s does not contain cluster %s", noderun.ErrEtcd, m.data(), m.plan.Decision.ClusterID), err)
 	}
 
 	if err := m.awaitTurn(ctx); err != nil {
@@ -65,11 +61,11 @@ func (m *machine) isRestored(s etcdclient.MemberStatus, member string) error {
 	case s.Err != nil:
 		return s.Err
 	case notation.IDField(s.ClusterID) != d.ClusterID || notation.IDField(s.MemberID) != member:
-		return fmt.Errorf("%w: %s is member %x of cluster %x, not %s of %s", ErrEtcd, s.Endpoint, s.MemberID, s.ClusterID, member, d.ClusterID)
+		return fmt.Errorf("%w: %s is member %x of cluster %x, not %s of %s", noderun.ErrEtcd, s.Endpoint, s.MemberID, s.ClusterID, member, d.ClusterID)
 	case s.Leader == 0:
-		return fmt.Errorf("%w: %s sees no leader", ErrEtcd, s.Endpoint)
+		return fmt.Errorf("%w: %s sees no leader", noderun.ErrEtcd, s.Endpoint)
 	case s.Revision < d.Revision:
-		return fmt.Errorf("%w: %s is at revision %d, below %d", ErrEtcd, s.Endpoint, s.Revision, d.Revision)
+		return fmt.Errorf("%w: %s is at revision %d, below %d", noderun.ErrEtcd, s.Endpoint, s.Revision, d.Revision)
 	}
 	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/host/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/host/cri"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/rendezvous"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
@@ -56,7 +57,7 @@ func TestProve(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, "kubeadm-1.37.yaml", single)
-			m := bare(w.plan(t, ModeManifest))
+			m := bare(w.plan(t, noderun.ModeManifest))
 			tc.set(t, m)
 			before := tree(t, w.dir)
 			err := m.prove(t.Context())
@@ -75,7 +76,7 @@ func TestFindsProcess(t *testing.T) {
 	t.Parallel()
 	need.Program(t, "fuser")
 	w := newWorld(t, "kubeadm-1.37.yaml", single)
-	m := bare(w.plan(t, ModeManifest))
+	m := bare(w.plan(t, noderun.ModeManifest))
 	f, err := os.OpenFile(datadir.DBPath(m.Part.OldData), os.O_RDWR, 0)
 	kit.Must(t, err)
 	defer f.Close()
@@ -184,11 +185,11 @@ func TestIsRestored(t *testing.T) {
 		"another member":  func(s *etcdclient.MemberStatus) { s.MemberID++ },
 		"no leader":       func(s *etcdclient.MemberStatus) { s.Leader = 0 },
 		"below the plan":  func(s *etcdclient.MemberStatus) { s.Revision-- },
-		"no answer":       func(s *etcdclient.MemberStatus) { s.Err = ErrEtcd },
+		"no answer":       func(s *etcdclient.MemberStatus) { s.Err = noderun.ErrEtcd },
 	} {
 		s := good
 		change(&s)
-		if err := m.isRestored(s, "a"); !errors.Is(err, ErrEtcd) {
+		if err := m.isRestored(s, "a"); !errors.Is(err, noderun.ErrEtcd) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -198,18 +199,18 @@ func TestIsRestored(t *testing.T) {
 // start it.
 func TestStartEtcdRefuses(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []Mode{ModeManifest, ModeSwap} {
+	for _, mode := range []noderun.Mode{noderun.ModeManifest, noderun.ModeSwap} {
 		w := newWorld(t, "kubeadm-1.37.yaml", single)
 		plan := w.plan(t, mode)
 		m := w.machine(t, plan)
 		kit.Must(t, m.Keep(t.Context()))
 		kit.Must(t, m.takeOut(t.Context()))
-		if mode == ModeManifest {
+		if mode == noderun.ModeManifest {
 			kit.Must(t, m.edit(t.Context()))
 		} else {
 			kit.Must(t, m.stage(t.Context())) // but do not exchange the directories
 		}
-		if err := m.startEtcd(t.Context()); !errors.Is(err, ErrEtcd) {
+		if err := m.startEtcd(t.Context()); !errors.Is(err, noderun.ErrEtcd) {
 			t.Errorf("%s: %v", mode, err)
 		}
 		if _, err := os.Stat(filepath.Join(plan.Node.Folder, plan.Node.Pod(controlplane.Etcd).File)); !errors.Is(err, os.ErrNotExist) {
@@ -222,7 +223,7 @@ func TestStartEtcdRefuses(t *testing.T) {
 func TestClientsStayOut(t *testing.T) {
 	t.Parallel()
 	w := newWorld37(t, "kubeadm-1.37.yaml")
-	m := w.machine(t, w.plan(t, ModeManifest))
+	m := w.machine(t, w.plan(t, noderun.ModeManifest))
 	kit.Must(t, errors.Join(m.stage(t.Context()), m.takeOut(t.Context()), m.edit(t.Context())))
 	kit.Must(t, m.ClientsOut())
 	api := m.Part.Pod("kube-apiserver").File

@@ -142,11 +142,11 @@ func (w *world) serves(revision int64) {
 	}}
 }
 
-func (w *world) request(mode Mode) Request {
+func (w *world) request(mode noderun.Mode) Request {
 	return Request{Snapshot: w.snapshot, Mode: mode, Now: time.Date(2026, 11, 26, 12, 0, 0, 0, time.UTC)}
 }
 
-func (w *world) plan(t *testing.T, mode Mode) *Plan {
+func (w *world) plan(t *testing.T, mode noderun.Mode) *Plan {
 	t.Helper()
 	plan, err := Make(t.Context(), w.facts, w.request(mode))
 	kit.Must(t, err)
@@ -189,7 +189,7 @@ func bare(plan *Plan) *machine {
 	m.Old = &controlplane.Node{Folder: m.Part.Folder, Parked: m.Part.Parked, Runtime: kubelettest.Frozen{}, PodDirs: filepath.Join(m.Part.Folder, "none")}
 	coming := *m.Old
 	m.New = &coming
-	if m.Part.Mode == ModeManifest || len(m.Part.Replacements) > 0 {
+	if m.Part.Mode == noderun.ModeManifest || len(m.Part.Replacements) > 0 {
 		m.New.Parked = filepath.Join(m.Part.Parked, "new")
 	}
 	return m

@@ -54,7 +54,7 @@ func TestPlace(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, tc.manifest)
-			got, err := NewPart(t.Context(), w.facts, tc.mode, id, "")
+			got, err := NewPart(t.Context(), w.facts, tc.mode, id, Configured{})
 			kit.Must(t, err)
 			below := func(path string) string { return strings.TrimPrefix(path, w.dir) }
 			placed := Part{OldData: below(got.OldData), NewData: below(got.NewData), OldWAL: below(got.OldWAL), NewWAL: below(got.NewWAL)}
@@ -98,7 +98,7 @@ func TestPlaceInMountPoint(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "kubeadm-1.37.yaml", "path: /var/lib/etcd\n", "path: /dev/shm\n")
 	for _, mode := range []Mode{ModeManifest, ModeSwap} {
-		p, err := NewPart(t.Context(), w.facts, mode, id, "")
+		p, err := NewPart(t.Context(), w.facts, mode, id, Configured{})
 		kit.Must(t, err)
 		if p.OldData != "/dev/shm" || p.NewData != "/dev/shm/restored-"+id || mode == ModeManifest && p.Edits[0].To != p.NewData {
 			t.Errorf("%s: got %+v", mode, p)
@@ -110,12 +110,12 @@ func TestPlaceInMountPoint(t *testing.T) {
 func TestPlaceLogInMountPoint(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "patched.yaml", "value: /var/lib/etcd-wal/wal\n", "value: /var/lib/etcd-wal\n", "path: /mnt/fast/etcd-wal\n", "path: /dev/shm\n")
-	_, err := NewPart(t.Context(), w.facts, ModeSwap, id, "")
+	_, err := NewPart(t.Context(), w.facts, ModeSwap, id, Configured{})
 	_, mode, _ := strings.Cut(hint.Of(err), "--data-dir-mode=")
 	if !errors.Is(err, ErrSwap) || mode == "" {
 		t.Fatalf("got %v", err)
 	}
-	if _, err = NewPart(t.Context(), w.facts, Mode(mode), id, ""); err != nil {
+	if _, err = NewPart(t.Context(), w.facts, Mode(mode), id, Configured{}); err != nil {
 		t.Error(err)
 	}
 }
@@ -146,7 +146,7 @@ func TestChooseMode(t *testing.T) {
 			if noted != "" {
 				noted = filepath.Join(w.dir, noted)
 			}
-			p, err := NewPart(t.Context(), w.facts, "", id, noted)
+			p, err := NewPart(t.Context(), w.facts, "", id, Configured{DataDir: noted})
 			kit.Must(t, err)
 			want := ModeManifest
 			if tc.why != "" {
@@ -163,12 +163,12 @@ func TestChooseMode(t *testing.T) {
 func TestPlaceShared(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "kubeadm-1.37.yaml", "- mountPath: /etc/kubernetes/pki/etcd\n      name: etcd-certs\n", "- mountPath: /etc/kubernetes/pki/etcd\n      name: etcd-data\n")
-	if _, err := NewPart(t.Context(), w.facts, ModeManifest, id, ""); !errors.Is(err, staticpod.ErrShared) {
+	if _, err := NewPart(t.Context(), w.facts, ModeManifest, id, Configured{}); !errors.Is(err, staticpod.ErrShared) {
 		t.Errorf("got %v", err)
 	} else if !strings.Contains(hint.Of(err), "swap") {
 		t.Errorf("no hint of a swap: %v", err)
 	}
-	if _, err := NewPart(t.Context(), w.facts, ModeSwap, id, ""); err != nil {
+	if _, err := NewPart(t.Context(), w.facts, ModeSwap, id, Configured{}); err != nil {
 		t.Error(err)
 	}
 }
@@ -181,7 +181,7 @@ func TestNewPartRefuses(t *testing.T) {
 	folder, err := staticpod.Read(w.facts.Manifests.Path)
 	kit.Must(t, err)
 	w.facts.Manifests.Folder = folder
-	if _, err := NewPart(t.Context(), w.facts, ModeManifest, id, ""); err == nil || !strings.Contains(err.Error(), "kube-controller-manager") {
+	if _, err := NewPart(t.Context(), w.facts, ModeManifest, id, Configured{}); err == nil || !strings.Contains(err.Error(), "kube-controller-manager") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -195,7 +195,7 @@ func TestForeignFiles(t *testing.T) {
 	} {
 		w := newWorld(t, "kubeadm-1.37.yaml")
 		part := func(mode Mode) *Part {
-			p, err := NewPart(t.Context(), w.facts, mode, id, "")
+			p, err := NewPart(t.Context(), w.facts, mode, id, Configured{})
 			kit.Must(t, err)
 			return &p
 		}
@@ -221,7 +221,7 @@ func TestRenamedContainer(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "kubeadm-1.37.yaml")
 	w.facts.Etcd.File.Manifest.Pod.Containers[0].Name = "store"
-	p, err := NewPart(t.Context(), w.facts, "", id, "")
+	p, err := NewPart(t.Context(), w.facts, "", id, Configured{})
 	kit.Must(t, err)
 	if etcd, server := p.Pod("etcd").Container, p.Pod("kube-apiserver").Container; etcd != "store" || server != "" {
 		t.Errorf("the containers are %q and %q", etcd, server)

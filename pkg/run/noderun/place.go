@@ -25,13 +25,8 @@ var ErrSwap = errors.New("the directories cannot be exchanged")
 
 // NewPart returns the part of a plan for the node with these facts. If mode is "", NewPart chooses the mode
 // with which a later upgrade keeps the new data directory. It derives that from the files of the node and
-// from noted, the data directory in kubeadm's configuration, or "" if that is not known.
-func NewPart(ctx context.Context, facts *node.Facts, mode Mode, id, noted string) (Part, error) {
-	return NewPartFor(ctx, facts, mode, id, Configured{DataDir: noted})
-}
-
-// NewPartFor is like NewPart, with more facts about kubeadm's configuration.
-func NewPartFor(ctx context.Context, facts *node.Facts, mode Mode, id string, noted Configured) (Part, error) {
+// from noted, the facts about kubeadm's configuration.
+func NewPart(ctx context.Context, facts *node.Facts, mode Mode, id string, noted Configured) (Part, error) {
 	p := Part{
 		Member: facts.Etcd.Name, Mode: mode,
 		Folder: facts.Manifests.Path,

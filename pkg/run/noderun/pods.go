@@ -83,17 +83,9 @@ func (p *Part) Pod(component string) controlplane.Pod { return pods(p.manifest(c
 // Pods returns the pods of all components: see Pod.
 func (p *Part) Pods() []controlplane.Pod { return pods(p.components()...) }
 
-// Clients returns the pods of the components that use etcd: see Pod.
-func (p *Part) Clients() []controlplane.Pod { return pods(p.clients()...) }
-
 // Keep copies the manifests into the run: see [Machine.Keep].
 func (p *Part) Keep(run *journal.Run) error {
 	return (&Machine{Part: p, Run: run}).Keep(context.Background())
-}
-
-// TakeOut disables all components: see [Machine.TakeOut].
-func (p *Part) TakeOut(n *controlplane.Node) error {
-	return (&Machine{Part: p, Old: n, Options: Options{FS: n.FS}}).TakeOut(context.Background())
 }
 
 // Manifest returns the manifest of a component as it was before the run: see [Component].

@@ -46,7 +46,7 @@ func newWorld(t *testing.T, manifest string, change ...string) *world {
 // newMachine returns a node from newWorld, with a run without any steps.
 func newMachine(t *testing.T) *Machine {
 	t.Helper()
-	part, err := NewPart(t.Context(), newWorld(t, "kubeadm-1.37.yaml").facts, ModeManifest, id, "")
+	part, err := NewPart(t.Context(), newWorld(t, "kubeadm-1.37.yaml").facts, ModeManifest, id, Configured{})
 	kit.Must(t, err)
 	m := &Machine{Part: &part, Run: newRun(t), Options: Options{Settings: settings.Settings{Timeout: time.Minute}}}
 	m.Old = &controlplane.Node{Folder: part.Folder, Parked: part.Parked, Runtime: kubelettest.Frozen{}, PodDirs: t.TempDir()}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 )
 
 // CheckPlan checks that a plan has the member with its own name and peer URLs. Otherwise the restored members would
@@ -16,7 +17,7 @@ func (r *Run) CheckPlan(plan *noderestore.Plan) error {
 	}
 	if err := cluster.CheckAdvertised(r.member.Flag("name"), r.peerURLs()); err != nil {
 		return hint.New(fmt.Errorf("%.0wthe plan does not match the settings of etcd: %s",
-			noderestore.ErrChanged, err.Error()), "make a new plan")
+			noderun.ErrChanged, err.Error()), "make a new plan")
 	}
 	return nil
 }

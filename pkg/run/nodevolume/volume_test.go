@@ -18,8 +18,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
@@ -371,11 +371,11 @@ func TestOtherIdentity(t *testing.T) {
 		restore, rejoin error
 	}{
 		{etcd.Name, etcd.PeerURL, nil, nil},
-		{etcd.Name, other, noderestore.ErrChanged, noderejoin.ErrCluster},
-		{etcd.Name, "", noderestore.ErrChanged, noderejoin.ErrCluster},
-		{etcd.Name, etcd.PeerURL + "," + other, noderestore.ErrChanged, nil},
-		{"other", etcd.PeerURL, noderestore.ErrChanged, noderejoin.ErrNode},
-		{"removed", other, noderestore.ErrChanged, nil},
+		{etcd.Name, other, noderun.ErrChanged, safety.ErrCluster},
+		{etcd.Name, "", noderun.ErrChanged, safety.ErrCluster},
+		{etcd.Name, etcd.PeerURL + "," + other, noderun.ErrChanged, nil},
+		{"other", etcd.PeerURL, noderun.ErrChanged, safety.ErrNode},
+		{"removed", other, noderun.ErrChanged, nil},
 	} {
 		r := settings(t, is.name, is.urls)
 		if err := r.Stage(t.Context(), plan, snapshot); !errors.Is(err, is.restore) || isDir(r.file()) != (err == nil) {

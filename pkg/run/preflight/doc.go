@@ -17,7 +17,6 @@ import (
 	"errors"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
-	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 )
 
 var (
@@ -34,9 +33,4 @@ var (
 	// ErrTwoQuorums is returned, within ErrPreflight, if the old cluster could continue next to the new
 	// one (invariant I6).
 	ErrTwoQuorums = errors.New("risk of split brain")
-	// ErrVersion is returned, within ErrPreflight, if the version of etcd cannot serve the restored
-	// data.
-	ErrVersion = safety.ErrVersion
-	// ErrQuota is returned, within ErrPreflight, if a snapshot is larger than etcd's quota.
-	ErrQuota = safety.ErrQuota
 )

@@ -35,11 +35,9 @@ func (s *subject) noRunInProgress(context.Context) []Finding {
 
 	var found []Finding
 	working := false
-	if !s.HoldsLock {
-		if err := busy(runs.Path); err != nil {
-			found = bad(hint.Default(err, look, hint.Path(runs.Path)))
-			working = errors.Is(err, journal.ErrLocked)
-		}
+	if err := busy(runs.Path); err != nil {
+		found = bad(hint.Default(err, look, hint.Path(runs.Path)))
+		working = errors.Is(err, journal.ErrLocked)
 	}
 
 	for _, r := range runs.Runs {

@@ -72,13 +72,6 @@ func TestNoRunInProgress(t *testing.T) {
 			}),
 			want: fails("another process is already running: run 2"),
 		},
-		"ourselves": {change: func(t *testing.T, w *world) {
-			w.mkdir(t, filepath.Dir(node.DefaultRuns))
-			folder, err := journal.Open(w.node.Path(node.DefaultRuns), journal.Options{})
-			kit.Must(t, err)
-			t.Cleanup(folder.Close)
-			w.request.HoldsLock = true
-		}},
 		"a damaged one": {
 			change: func(t *testing.T, w *world) {
 				in(func(_ *testing.T, f *journal.Folder, r *journal.Run) {

@@ -34,7 +34,6 @@ type Request struct {
 
 	Kubeconfigs []string // with credentials for the node's API server; kubeadm's administrator kubeconfigs if empty
 
-	HoldsLock bool // the caller has locked the directory of the runs
 	Unplanned bool // no plan could be made: checks that need one are skipped
 }
 

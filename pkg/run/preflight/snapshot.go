@@ -196,7 +196,7 @@ func (s *subject) etcdVersion(context.Context) []Finding {
 
 	v := e.Version
 	if v.Major != 3 || v.Minor < 4 {
-		return bad(hint.New(fmt.Errorf("%w: the node runs etcd %s; the supported versions are %s to %s", ErrVersion, v, restore.Versions()[0], safety.NewestEtcd),
+		return bad(hint.New(fmt.Errorf("%w: the node runs etcd %s; the supported versions are %s to %s", safety.ErrVersion, v, restore.Versions()[0], safety.NewestEtcd),
 			"change the image in %s first", hint.Path(e.File.Path)))
 	}
 	if !s.Bump {
@@ -253,11 +253,11 @@ func tooNew(what, version string, server *semver.Version) error {
 	}
 	v, err := semver.NewVersion(version)
 	if err != nil {
-		return hint.New(fmt.Errorf("%w: %s %q, which is not a version", ErrVersion, what, version), "inspect it: %s", hint.SnapshotX("status", "SNAPSHOT").Flag("w", "json"))
+		return hint.New(fmt.Errorf("%w: %s %q, which is not a version", safety.ErrVersion, what, version), "inspect it: %s", hint.SnapshotX("status", "SNAPSHOT").Flag("w", "json"))
 	}
 	if cmp.Or(cmp.Compare(v.Major, server.Major), cmp.Compare(v.Minor, server.Minor)) <= 0 {
 		return nil
 	}
-	return hint.New(fmt.Errorf("%w: %s %s, and etcd %s would not start on it", ErrVersion, what, minorOf(v), server),
+	return hint.New(fmt.Errorf("%w: %s %s, and etcd %s would not start on it", safety.ErrVersion, what, minorOf(v), server),
 		"make a new plan for the installed version %s, or change the image to %s first", minorOf(server), minorOf(v))
 }

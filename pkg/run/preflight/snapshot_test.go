@@ -85,7 +85,7 @@ func TestQuota(t *testing.T) {
 	t.Parallel()
 	quota := func(of func(size int64) int64) func(*testing.T, *world) {
 		return func(t *testing.T, w *world) {
-			f, err := snapshot.Open(w.snapshot)
+			f, err := snapshot.OpenContext(t.Context(), w.snapshot)
 			kit.Must(t, err)
 			defer f.Close()
 			size := f.Size()

@@ -41,9 +41,6 @@ type Listener struct {
 	inner net.Listener
 }
 
-// Address returns the address on which the node listens.
-func (l *Listener) Address() string { return l.inner.Addr().String() }
-
 // Listen starts to listen on an address, which must be free. No request is answered before Serve.
 func Listen(address string, files Files) (*Listener, error) {
 	cfg, err := files.config()

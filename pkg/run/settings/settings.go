@@ -1,9 +1,8 @@
 // Package settings defines the settings of a run. They get from the flags of a command for a whole control plane to the
 // flags of a command on each node, and from there to the work on that node.
 //
-// A new setting needs a field in Settings, and its flags in Flags. Released structs must keep their own fields for some
-// settings: these have a tag with the name of the setting. All other settings are in their field More. Programs in other
-// modules cannot name its type, but can set its fields: options.More.Sync = time.Minute.
+// A new setting needs a field in Settings, and its flags in Flags. Some structs with options have their own fields
+// for settings: these have a tag with the name of the setting. All other settings are in their field More.
 package settings
 
 import (
@@ -196,17 +195,13 @@ func Arguments(c Command, options any) (args []string) {
 	return args
 }
 
-type tracer struct{}
+// TraceKey is the key of a func(Settings) error in the context of a test. Before the first step of a run on this node,
+// the function is called with the run's settings. Its error prevents all steps.
+type TraceKey struct{}
 
-// Trace returns a context for tests. Before the first step of a run on this node, f is called with the run's settings. An
-// error of f prevents all steps.
-func Trace(ctx context.Context, f func(Settings) error) context.Context {
-	return context.WithValue(ctx, tracer{}, f)
-}
-
-// Traced calls the function of Trace, if there is one.
+// Traced calls the function of TraceKey, if there is one.
 func (s Settings) Traced(ctx context.Context) error {
-	if f, is := ctx.Value(tracer{}).(func(Settings) error); is {
+	if f, is := ctx.Value(TraceKey{}).(func(Settings) error); is {
 		return f(s)
 	}
 	return nil

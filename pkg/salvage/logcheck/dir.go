@@ -44,7 +44,7 @@ func CheckDir(ctx context.Context, dir, walDir string, compare func(db *snapshot
 
 // openUsed opens the database with which etcd would start: its own, or one that it has just received from the leader.
 func openUsed(d *datadir.Dir, log *datadir.Info) (*snapshot.File, error) {
-	own, err := snapshot.Open(d.DB)
+	own, err := snapshot.OpenContext(context.Background(), d.DB)
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func openUsed(d *datadir.Dir, log *datadir.Info) (*snapshot.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return snapshot.Open(received)
+	return snapshot.OpenContext(context.Background(), received)
 }
 
 // checkMetaPages returns an error if one of the two meta pages is invalid. That error is not ErrCorrupt, because etcd

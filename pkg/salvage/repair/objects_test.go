@@ -77,7 +77,7 @@ func TestOtherPrefix(t *testing.T) {
 
 		path := filepath.Join(t.TempDir(), "db")
 		kit.Must(t, os.WriteFile(path, content, 0o600))
-		db, err := snapshot.Open(path)
+		db, err := snapshot.OpenContext(t.Context(), path)
 		kit.Must(t, err)
 		if err := checkObjects(t.Context(), db, 0); errors.Is(err, snapshot.ErrCorrupt) != isObject {
 			t.Errorf("%s: %v", damaged, err)

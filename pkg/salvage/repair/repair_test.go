@@ -67,7 +67,7 @@ func rebuild(t *testing.T, content []byte) (records int, loss *schema.Loss) {
 		loss = result.Loss
 		return err
 	}))
-	f, err := snapshot.Open(out)
+	f, err := snapshot.OpenContext(t.Context(), out)
 	kit.Must(t, err)
 	defer f.Close()
 	report, err := f.Verify(ctx, nil)

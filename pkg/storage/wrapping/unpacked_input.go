@@ -8,7 +8,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 )
 
-// Input is a stream with settings for snapshot.NewStream, whose released signature has no place for them.
+// Input is a stream with settings for snapshot.NewStream.
 type Input struct {
 	io.Reader
 	Name    string // in messages

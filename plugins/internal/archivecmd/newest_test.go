@@ -34,7 +34,7 @@ func TestNewest(t *testing.T) {
 		var got int64
 		used := ""
 		kit.Must(t, a.Newest(t.Context(), path, func(file string) error {
-			f, err := snapshot.Open(file)
+			f, err := snapshot.OpenContext(t.Context(), file)
 			kit.Must(t, err)
 			defer f.Close()
 			view, err := f.Keyspace()

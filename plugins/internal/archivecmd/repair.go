@@ -60,7 +60,7 @@ func (r *Repair) Run(ctx context.Context, access *Access, url string) (Repaired,
 	done := Repaired{Repaired: r.Yes, Objects: []string{}}
 	repair := (*archive.Archive).UndoPrune
 	if !r.UndoPrune {
-		repair = (*archive.Archive).RepairWith
+		repair = (*archive.Archive).Repair
 		done.except = ". To include what archive prune has deleted, add --undo-prune"
 	}
 

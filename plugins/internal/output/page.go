@@ -82,9 +82,6 @@ func (p *Page) Raw(line string) {
 
 func (p *Page) String() string { return p.b.String() }
 
-// Counted formats a number of things: "1 node", "2 nodes".
-func Counted(n int, thing string) string { return Count(n, thing) }
-
 // Joined joins the words that are not empty.
 func Joined(separator string, words ...string) string {
 	var some []string

@@ -63,7 +63,7 @@ func archived(file, dir string, later history) error {
 }
 
 func putBase(ctx context.Context, a *archive.Archive, file string) (b archive.Base, err error) {
-	s, err := snapshot.Open(file)
+	s, err := snapshot.OpenContext(ctx, file)
 	if err != nil {
 		return b, err
 	}

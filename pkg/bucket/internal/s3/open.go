@@ -216,10 +216,3 @@ func (t *pathTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r.URL.Path, r.URL.RawPath = t.endpoint.Path+r.URL.Path, t.endpoint.EscapedPath()+r.URL.EscapedPath()
 	return t.RoundTripper.RoundTrip(signer.SignV4(*r, keys.AccessKeyID, keys.SecretAccessKey, keys.SessionToken, region))
 }
-
-// Keys returns the access key from the environment or from the files of the AWS CLI. All values are
-// empty if there is none.
-func Keys() (id, secret, token string, err error) {
-	found, err := credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}}).GetWithContext(nil)
-	return found.AccessKeyID, found.SecretAccessKey, found.SessionToken, err
-}

@@ -175,7 +175,7 @@ func (d archiveDrill) Words() string {
 	if s := d.Secrets; s.Unknown != "" {
 		p.Fact("Secrets:", "decryption is NOT TESTED: %s", s.Unknown)
 	} else if s.Encrypted > 0 {
-		p.Fact("Secrets:", "%s decrypted with the backed-up keys", output.Counted(s.Encrypted, "encrypted value"))
+		p.Fact("Secrets:", "%s decrypted with the backed-up keys", output.Count(s.Encrypted, "encrypted value"))
 	}
 	p.Line("The data of this revision can be restored. All files of this test were removed.")
 	p.Line("Other revisions, the nodes and the CAs were not tested.")

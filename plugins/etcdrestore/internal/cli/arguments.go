@@ -10,13 +10,14 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 )
 
 // Modes returns the values of --data-dir-mode.
 func Modes() []string {
-	return []string{string(noderestore.ModeManifest), string(noderestore.ModeSwap)}
+	return []string{string(noderun.ModeManifest), string(noderun.ModeSwap)}
 }
 
 // Stdin is the argument for standard input. A command only gets it for a plan, because a snapshot is replaced by a file.

@@ -37,7 +37,7 @@ func (o *ClusterOptions) Hints() hint.Target {
 func Unconnected() hint.Target { return hint.Target{Program: ProgramName()} }
 
 // Command returns a command of this program with the flags for the same nodes. Its words are quoted already. It is
-// released, and is only needed for clusterrestore.Options: use [hint.Plugin].
+// only for clusterrestore.Options. Elsewhere, use [hint.Plugin].
 func (o *ClusterOptions) Command(words string) string { return hint.Plugin("").Shell(words).For(o) }
 
 // keys returns the flags with the key files that the user has typed. The commands that write to an archive have a key

@@ -62,7 +62,7 @@ func (o *CleanupOptions) cleanNodes(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		removePods, listErr = cluster.SweepLater(ctx)
+		removePods, listErr = cluster.Sweep(ctx)
 	}
 
 	nodes, err := cli.Open(ctx, o.ClusterOptions)

@@ -107,7 +107,7 @@ func (c confirmation) Words() string {
 		return text
 	}
 	warnings := c.warningText()
-	c.warnings = []string{"read the " + output.Counted(len(c.warnings), "warning") + " above"}
+	c.warnings = []string{"read the " + output.Count(len(c.warnings), "warning") + " above"}
 	return warnings + c.joined()
 }
 
@@ -154,7 +154,7 @@ func (c confirmation) shortened() string {
 
 	text += "Summary shortened"
 	if len(notes) > 0 {
-		text += " (" + output.Counted(len(notes), "note") + " omitted)"
+		text += " (" + output.Count(len(notes), "note") + " omitted)"
 	}
 	return text + ". For all details, add --dry-run -o yaml.\n"
 }

@@ -32,7 +32,7 @@ func TestObjectLoss(t *testing.T) {
 		"no answer":  {topology.Serving, kubediff.Answer{Stopped: "refused"}, "^Objects Unknown: .*refused$"},
 		"incomplete": {topology.Serving, partial, "etcd on cp1 Incomplete: too slow; not completely compared: .*Removed: at least 1 namespace the whole namespace payroll Reverted: unknown"},
 	} {
-		f, err := snapshot.Open(file)
+		f, err := snapshot.OpenContext(t.Context(), file)
 		kit.Must(t, err)
 		t.Cleanup(func() { f.Close() })
 		plane := &topology.ControlPlane{Nodes: []topology.Node{{Name: "cp1", Host: "cp1", State: tc.state, Member: &topology.Member{}, Report: &topology.Report{System: "1"}}}}

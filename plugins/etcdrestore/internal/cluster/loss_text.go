@@ -97,7 +97,7 @@ func (l *objectLoss) counted(of func(kubediff.RestoreCounts) int) string {
 	var words []string
 	for i, c := range resources {
 		if i == some {
-			words = append(words, "and objects of "+output.Counted(len(resources)-some, "other kind"))
+			words = append(words, "and objects of "+output.Count(len(resources)-some, "other kind"))
 			break
 		}
 		words = append(words, countObjects(of(c), c.Resource))

@@ -11,6 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/kube/kubediff"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
@@ -67,12 +68,12 @@ func TestWhoseSHA256(t *testing.T) {
 // repeated before the confirmation, and the next command comes last.
 func TestPlanOfNodesThatAreAlike(t *testing.T) {
 	t.Parallel()
-	part := noderestore.Part{Member: "m", OldData: "/var/lib/etcd", NewData: "/var/lib/new"}
+	part := noderun.Part{Member: "m", OldData: "/var/lib/etcd", NewData: "/var/lib/new"}
 	checks := &preflight.Report{Results: []preflight.Result{{Severity: preflight.OK}, {Severity: preflight.OK}, {Check: "Quota", Severity: preflight.Skipped}}}
 	checks.Results = append(checks.Results, checks.Results[2]) // a second reason does not count as another check
 	plan := &clusterrestore.Plan{
 		Decision:  noderestore.Decision{Proof: revision.Proof{Snapshot: 411, Highest: 414}},
-		Nodes:     map[string]noderestore.Part{"cp1": part, "cp2": part, "cp3": part},
+		Nodes:     map[string]noderun.Part{"cp1": part, "cp2": part, "cp3": part},
 		Checks:    map[string]*preflight.Report{"cp1": checks, "cp2": checks, "cp3": checks},
 		Estimates: clusterrestore.Estimates{DowntimeSeconds: 20},
 	}

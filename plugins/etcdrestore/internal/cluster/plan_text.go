@@ -11,7 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/setrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -220,13 +220,13 @@ func (r clusterPlanReport) lost() string {
 }
 
 // onNode describes the changes to the directories of a node.
-func onNode(p noderestore.Part) string {
+func onNode(p noderun.Part) string {
 	switch {
 	case p.Member == "":
 		return "not contacted"
 	case p.OldData == "":
 		return "no etcd: the API server is stopped until the members serve the new data"
-	case p.Mode == noderestore.ModeSwap:
+	case p.Mode == noderun.ModeSwap:
 		text := fmt.Sprintf("%s and the new %s swap names", p.OldData, p.NewData)
 		if p.Why != "" {
 			text += ", because " + p.Why

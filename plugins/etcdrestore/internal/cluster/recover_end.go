@@ -53,7 +53,9 @@ func (r *recovering) verifyRepair(ctx context.Context, plane *topology.ControlPl
 // controllers, and the data of large members. If a check does not pass, it returns the error of check.
 func (r *recovering) verifyHealthy(ctx context.Context, plane *topology.ControlPlane) (err error) {
 	defer r.Waiting("the nodes to answer, and the members to compare their data")()
-	check := r.fleet.Checker("", proof.Scope{Excluded: withHosts(plane, r.ExcludeNode), Hints: r.Hints()})
+	rounds := r.fleet.Rounds("")
+	scope := proof.Scope{Excluded: withHosts(plane, r.ExcludeNode), Hints: r.Hints()}
+	check := func(ctx context.Context) (*proof.Report, error) { return rounds.Check(ctx, scope) }
 	r.report.Check, err = r.awaitLeases(ctx, plane, check)
 	if err != nil {
 		return err

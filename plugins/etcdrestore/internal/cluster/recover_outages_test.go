@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
@@ -85,7 +86,10 @@ func TestEmptyFirstMember(t *testing.T) {
 	kit.Must(t, err)
 	first.Stop(t)
 	nodes := map[string]topology.Report{first.Name: *p.Survey(t).Node(first.Name).Report}
-	_, err = clusterrestore.Make(t.Context(), clusterrestore.Request{Snapshot: backup, Nodes: nodes, Now: time.Now()})
+	file, err := snapshot.OpenContext(t.Context(), backup)
+	kit.Must(t, err)
+	defer file.Close()
+	_, err = clusterrestore.Make(t.Context(), clusterrestore.Request{File: file, Nodes: nodes, Now: time.Now()})
 	if !errors.Is(err, preflight.ErrTwoQuorums) {
 		t.Errorf("has stored a key: got %v", err)
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
@@ -199,7 +199,7 @@ func finishRejoin(o *cli.ClusterOptions, target transport.Node, s *nodeapi.Run, 
 		TypeMeta: cli.Kind("NodeRejoin"), Run: s.Name, Outcome: s.State, Member: s.Member, ClusterID: s.ClusterID,
 		DataDir: s.NewData, OldDataDir: cmp.Or(s.Aside, s.OldData),
 	}
-	if s.Mode == string(noderestore.ModeSwap) {
+	if s.Mode == string(noderun.ModeSwap) {
 		report.DataDir = s.OldData
 		report.OldDataDir = s.NewData
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/host/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
@@ -141,7 +141,7 @@ func (r *plannedRestore) check(ctx context.Context, compare bool) error {
 
 // nothingPlanned reports whether check has ended without a plan that is worth showing.
 func nothingPlanned(ctx context.Context, r restoration, err error) bool {
-	return ctx.Err() != nil || !r.report().asked || errors.Is(err, noderestore.ErrDowngrade)
+	return ctx.Err() != nil || !r.report().asked || errors.Is(err, downgrade.ErrRefused)
 }
 
 // confirmRestore checks the plan, shows it, and asks the user. undoes describes the restore whose old data

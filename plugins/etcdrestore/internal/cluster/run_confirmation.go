@@ -9,7 +9,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/kubediff"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -52,7 +52,7 @@ func (r clusterPlanReport) confirmation(hints hint.Target) confirmation {
 
 // moves returns the result of movesTo for all nodes.
 func (r clusterPlanReport) moves() string {
-	var parts []noderestore.Part
+	var parts []noderun.Part
 	for _, name := range r.plan.Names() {
 		parts = append(parts, r.plan.Nodes[name])
 	}
@@ -60,10 +60,10 @@ func (r clusterPlanReport) moves() string {
 }
 
 // movesTo returns where a run moves etcd's data permanently, or "" if its path stays the same on all nodes.
-func movesTo(parts ...noderestore.Part) string {
+func movesTo(parts ...noderun.Part) string {
 	var paths []string
 	for _, part := range parts {
-		if part.Mode == noderestore.ModeManifest && !slices.Contains(paths, part.NewData) {
+		if part.Mode == noderun.ModeManifest && !slices.Contains(paths, part.NewData) {
 			paths = append(paths, part.NewData)
 		}
 	}

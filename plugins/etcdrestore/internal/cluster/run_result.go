@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/archivepods"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
@@ -91,16 +92,16 @@ func finish(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *
 // clusterResult is the output of run -o json.
 type clusterResult struct {
 	cli.TypeMeta
-	Run             string                  `json:"run"`
-	Outcome         string                  `json:"outcome"` // complete, rolled back, mixed
-	Stopped         *time.Time              `json:"stopped,omitempty"`
-	Ready           *time.Time              `json:"ready,omitempty"`
-	DowntimeSeconds float64                 `json:"downtimeSeconds,omitempty"` // from the first stop until the first API server was ready
-	Nodes           []clusterrestore.Status `json:"nodes"`
-	Excluded        []string                `json:"excluded"`
-	Check           *proof.Report           `json:"check,omitempty"`
-	Unarchived      string                  `json:"unarchived,omitempty"` // URL of an archive whose archivers are not in the snapshot
-	Downgrade       string                  `json:"downgrade,omitempty"`  // version of Kubernetes to which the run takes the control plane back
+	Run             string              `json:"run"`
+	Outcome         string              `json:"outcome"` // complete, rolled back, mixed
+	Stopped         *time.Time          `json:"stopped,omitempty"`
+	Ready           *time.Time          `json:"ready,omitempty"`
+	DowntimeSeconds float64             `json:"downtimeSeconds,omitempty"` // from the first stop until the first API server was ready
+	Nodes           []nodeapi.RunStatus `json:"nodes"`
+	Excluded        []string            `json:"excluded"`
+	Check           *proof.Report       `json:"check,omitempty"`
+	Unarchived      string              `json:"unarchived,omitempty"` // URL of an archive whose archivers are not in the snapshot
+	Downgrade       string              `json:"downgrade,omitempty"`  // version of Kubernetes to which the run takes the control plane back
 
 	kubelets  *clusterrestore.Kubelets
 	versions  []preflight.Result        // warnings of the plan about the snapshot's version of Kubernetes
@@ -216,7 +217,7 @@ func (r clusterResult) printRestored(p *output.Page) {
 }
 
 // nodeWords describes the result on a node.
-func nodeWords(n clusterrestore.Status) string {
+func nodeWords(n nodeapi.RunStatus) string {
 	text := n.Outcome
 	if text == "" {
 		text = "unfinished, at step " + n.Phase + "/" + n.Step

@@ -8,7 +8,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/kubediff"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
@@ -24,7 +25,7 @@ func TestResultEndsWithWhatCounts(t *testing.T) {
 	}}
 	r := clusterResult{
 		Run: report.Run, Outcome: "complete", DowntimeSeconds: 20, Check: report,
-		Nodes:    []clusterrestore.Status{{Node: "cp1", Outcome: "complete"}},
+		Nodes:    []nodeapi.RunStatus{{Node: "cp1", Outcome: "complete"}},
 		change:   func(args string) string { return "kubectl " + args },
 		rejoin:   func(name string) string { return "rejoin " + name },
 		Excluded: []string{"cp2", "cp3"}, destroyed: []string{"cp3"},
@@ -93,9 +94,9 @@ func TestRunCutsNoWarning(t *testing.T) {
 func TestQuestionSaysThatDataMoves(t *testing.T) {
 	t.Parallel()
 	const moved = "/var/lib/etcd-restored-20270101T000000Z-abcd"
-	for mode, want := range map[noderestore.Mode]int{noderestore.ModeManifest: 1, noderestore.ModeSwap: 0} {
-		part := noderestore.Part{Mode: mode, OldData: "/var/lib/etcd", NewData: moved}
-		r := clusterPlanReport{plan: &clusterrestore.Plan{Nodes: map[string]noderestore.Part{"cp1": part, "cp2": part}}}
+	for mode, want := range map[noderun.Mode]int{noderun.ModeManifest: 1, noderun.ModeSwap: 0} {
+		part := noderun.Part{Mode: mode, OldData: "/var/lib/etcd", NewData: moved}
+		r := clusterPlanReport{plan: &clusterrestore.Plan{Nodes: map[string]noderun.Part{"cp1": part, "cp2": part}}}
 		if text := r.confirmation(hint.Target{}).Words(); strings.Count(text, moved) != want {
 			t.Errorf("mode %s:\n%s", mode, text)
 		}

@@ -294,7 +294,7 @@ func (r clusterSavedReport) Words() string {
 		p.Fact("Reason:", "%s", r.Why)
 	}
 
-	p.Fact("Revision:", "%d, %s, %s", s.Revision, output.Counted(s.TotalKey, "key"), output.Size(r.FileSize))
+	p.Fact("Revision:", "%d, %s, %s", s.Revision, output.Count(s.TotalKey, "key"), output.Size(r.FileSize))
 	p.Fact("File SHA-256:", "%s", r.FileSHA256) // in the format of sha256sum
 	if r.Kept {
 		p.Fact("Copy:", "on %s, to spare the restore an upload; run or cleanup removes it", r.Node)

@@ -56,7 +56,7 @@ func TestSaveReplaces(t *testing.T) {
 		if report.FileSHA256 != fmt.Sprintf("%x", sha256.Sum256(data)) || report.FileSize != int64(len(data)) {
 			t.Errorf("%s: the report describes another file: %+v", to, report)
 		}
-		f, err := snapshot.Open(file)
+		f, err := snapshot.OpenContext(t.Context(), file)
 		kit.Must(t, err)
 		defer f.Close()
 		if _, state, err := f.Digest(t.Context()); state != snapshot.TrailerMatched {

@@ -56,7 +56,7 @@ func saveFrom(t *testing.T, p *fleettest.Plane, tail string) (clusterSavedReport
 	if err := json.Unmarshal(out.Bytes(), &r); err != nil {
 		t.Fatal(err)
 	}
-	f, err := snapshot.Open(file)
+	f, err := snapshot.OpenContext(t.Context(), file)
 	if err != nil {
 		t.Fatal(err)
 	}

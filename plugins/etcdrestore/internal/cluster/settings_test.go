@@ -24,6 +24,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
@@ -77,7 +78,7 @@ func (w *realNode) Leave(ctx context.Context, j transport.Job) error {
 		defer close(w.left)
 		w.args = j.Args
 		known := errors.New("the settings are known")
-		ctx = settings.Trace(ctx, func(s settings.Settings) error {
+		ctx = context.WithValue(ctx, settings.TraceKey{}, func(s settings.Settings) error {
 			w.used = s
 			return known
 		})
@@ -133,7 +134,7 @@ func TestSettingsArrive(t *testing.T) {
 	kit.Must(t, err)
 	d.ClusterID = fmt.Sprintf("%x", cluster.ID)
 	nodePlan := noderestore.NewPlan(d, time.Now())
-	nodePlan.Node = noderestore.Part{Member: "cp1", Mode: noderestore.ModeManifest, OldData: "/nonexistent/old", NewData: "/nonexistent/new"}
+	nodePlan.Node = noderun.Part{Member: "cp1", Mode: noderun.ModeManifest, OldData: "/nonexistent/old", NewData: "/nonexistent/new"}
 	rejoin := &noderejoin.Plan{
 		APIVersion: noderejoin.APIVersion, Kind: noderejoin.Kind, ID: id, ClusterID: "c1", Endpoints: []string{"https://10.0.0.2:2379"}, PeerURLs: []string{"https://10.0.0.1:2380"},
 		Node: nodePlan.Node,
@@ -142,7 +143,7 @@ func TestSettingsArrive(t *testing.T) {
 
 	path := filepath.Join(t.TempDir(), "s.db")
 	kit.Must(t, fixture.Write(path, fixture.Options{Keys: 10, Bytes: 1 << 16}))
-	file, err := snapshot.Open(path)
+	file, err := snapshot.OpenContext(t.Context(), path)
 	kit.Must(t, err)
 	t.Cleanup(func() { file.Close() })
 
@@ -161,7 +162,7 @@ func TestSettingsArrive(t *testing.T) {
 		do        func(context.Context, *realNode) error
 	}{
 		"run": {settings.Run, run, encoded(nodePlan), false, func(ctx context.Context, w *realNode) error {
-			plan := &clusterrestore.Plan{APIVersion: clusterrestore.APIVersion, Kind: clusterrestore.Kind, Decision: d, Nodes: map[string]noderestore.Part{"cp1": nodePlan.Node}}
+			plan := &clusterrestore.Plan{APIVersion: clusterrestore.APIVersion, Kind: clusterrestore.Kind, Decision: d, Nodes: map[string]noderun.Part{"cp1": nodePlan.Node}}
 			planned := &clusterrestore.Planned{Plan: plan, Members: clusterrestore.Nodes{"cp1": w}, File: file, Plane: new(topology.ControlPlane)}
 			_, err := (&plannedRestore{Planned: planned, cluster: &run.ClusterOptions, fleet: fleettest.New(w)}).run(ctx, run, nil)
 			return err

@@ -61,7 +61,7 @@ func (s clusterStatus) headWords(p *output.Page) {
 				ready++
 			}
 		}
-		p.Fact("API server:", "%s answers%s, %d of %s ready", k.Server, output.Prefixed(" through ", k.Through), ready, output.Counted(len(k.Nodes), "node"))
+		p.Fact("API server:", "%s answers%s, %d of %s ready", k.Server, output.Prefixed(" through ", k.Through), ready, output.Count(len(k.Nodes), "node"))
 	case s.KubernetesErr != "":
 		p.Fact("API server:", "%s", clip(s.KubernetesErr, 2*(output.Columns-output.LabelWidth)))
 	}

@@ -38,7 +38,7 @@ func TestTornCopies(t *testing.T) {
 				t.Errorf("%s: %v, want %s", copied.Name, err, copied.Says)
 			}
 		}
-		if f, err := snapshot.Open(copied.File); err == nil { // as in ls, get, diff and undo
+		if f, err := snapshot.OpenContext(t.Context(), copied.File); err == nil { // as in ls, get, diff and undo
 			kit.Must(t, f.Close())
 		} else if copied.Hash || err.Error() != planned.Error() {
 			t.Errorf("%s, opened: %v", copied.Name, err)

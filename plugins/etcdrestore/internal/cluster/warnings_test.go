@@ -11,7 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/kubediff"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -37,7 +37,7 @@ func TestUnreadableOldDataIsNoWarning(t *testing.T) {
 		{Check: "EtcdStorage", Severity: preflight.Warning, What: "no magic number", NoOldData: true},
 		{Check: "EtcdStorage", Severity: preflight.Warning, What: "older data"},
 	}}
-	plan := &clusterrestore.Plan{Nodes: map[string]noderestore.Part{"cp2": {}}, Checks: map[string]*preflight.Report{"cp2": report}}
+	plan := &clusterrestore.Plan{Nodes: map[string]noderun.Part{"cp2": {}}, Checks: map[string]*preflight.Report{"cp2": report}}
 	r := clusterPlanReport{plan: plan, hasOldData: true}
 
 	c := r.confirmation(hint.Target{})

@@ -16,9 +16,11 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/host/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
@@ -164,7 +166,7 @@ func (o *NodePlanOptions) plan(ctx context.Context, facts *node.Facts, make make
 	reporter := o.Reporter(o.Streams)
 	defer reporter.Finish()
 	plan, makeErr := make(ctx, facts)
-	final := []error{context.Canceled, ErrRole, noderestore.ErrPlan, noderestore.ErrChanged, noderestore.ErrDowngrade}
+	final := []error{context.Canceled, ErrRole, noderestore.ErrPlan, noderun.ErrChanged, downgrade.ErrRefused}
 	if slices.ContainsFunc(final, func(err error) bool { return errors.Is(makeErr, err) }) {
 		return nil, nil, makeErr // the checks would check another state
 	}
@@ -236,7 +238,7 @@ func addPlannedChanges(request *preflight.Request, plan *noderestore.Plan) error
 	request.Split = len(d.OldClusters) > 0
 	request.DataDir = p.NewData
 	request.WALDir = p.NewWAL
-	request.Swap = p.Mode == noderestore.ModeSwap
+	request.Swap = p.Mode == noderun.ModeSwap
 	request.Parking = p.Parked
 	request.Noted = d.Snapshot.DataDir
 	request.Version = d.Snapshot.Kubernetes
@@ -290,7 +292,7 @@ func (o *NodePlanOptions) maker(ctx context.Context) (maker, error) {
 	}
 
 	if plan.Node.Mode == "" {
-		plan.Node.Mode = noderestore.Mode(o.Mode)
+		plan.Node.Mode = noderun.Mode(o.Mode)
 	} else if o.given("data-dir-mode") {
 		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --data-dir-mode cannot change a plan", o.Source), "omit the flag, or make another plan with node plan"))
 	}
@@ -307,7 +309,7 @@ func (o *NodePlanOptions) make(ctx context.Context, facts *node.Facts) (*noderes
 	plan, err := noderestore.Make(ctx, facts, noderestore.Request{
 		Snapshot: o.Source, SkipHashCheck: o.SkipHashCheck,
 		Members: o.Members, Destroyed: o.Destroyed,
-		Mode: noderestore.Mode(o.Mode), Downgrade: o.Downgrade, ManifestsOf: o.manifestsOf, Now: time.Now(),
+		Mode: noderun.Mode(o.Mode), Downgrade: o.Downgrade, ManifestsOf: o.manifestsOf, Now: time.Now(),
 	})
 	if err != nil {
 		return nil, err
@@ -391,7 +393,7 @@ func (r planReport) Words() string {
 	for _, e := range part.Edits {
 		p.Fact("etcd.yaml:", "volume %s: hostPath %s becomes %s", e.Volume, e.From, e.To)
 	}
-	if part.Mode == noderestore.ModeSwap {
+	if part.Mode == noderun.ModeSwap {
 		p.Fact("Mode:", "the two directories swap names; the paths in etcd's configuration do not change")
 		if part.Why != "" {
 			p.Fact("Reason:", "%s", part.Why)
@@ -439,7 +441,7 @@ func (r planReport) checked(p *output.Page) {
 	}
 }
 
-func served(s noderestore.Served) string {
+func served(s noderun.Served) string {
 	word := map[bool]string{true: "yes", false: "no"}
 	return fmt.Sprintf("etcd %s, API server %s", word[s.Etcd], word[s.API])
 }

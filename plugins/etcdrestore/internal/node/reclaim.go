@@ -13,7 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 )
 
@@ -45,7 +45,7 @@ func (o *NodeOptions) reclaim(ctx context.Context, r nodeapi.ReclaimRequest) err
 		return err
 	}
 	if !topology.Serves(f.Live) || notation.IDField(f.Live.Status.ClusterID) != r.ClusterID {
-		return hint.New(fmt.Errorf("%w: etcd does not serve cluster %q", noderestore.ErrChanged, r.ClusterID), "see %s", hint.OnNode("status"))
+		return hint.New(fmt.Errorf("%w: etcd does not serve cluster %q", noderun.ErrChanged, r.ClusterID), "see %s", hint.OnNode("status"))
 	}
 
 	cfg, err := f.EtcdClient(o.Node())

@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
@@ -81,7 +82,7 @@ func (o *NodeRejoinOptions) Validate() error {
 	switch {
 	case len(o.Endpoints) == 0:
 		return errors.New("--endpoints is missing: the client URL of a serving member")
-	case o.Mode != "" && o.Mode != string(noderestore.ModeManifest) && o.Mode != string(noderestore.ModeSwap):
+	case o.Mode != "" && o.Mode != string(noderun.ModeManifest) && o.Mode != string(noderun.ModeSwap):
 		return fmt.Errorf("--data-dir-mode must be manifest or swap, not %q", o.Mode)
 	case o.ID != "" && !noderestore.IsDecision(o.ID):
 		return fmt.Errorf("--id must be like 20261126T120000Z-4f2a, not %q", o.ID)
@@ -107,7 +108,7 @@ func (o *NodeRejoinOptions) Run(ctx context.Context) error {
 	}
 
 	plan, err := noderejoin.Make(ctx, facts, o.Node(), noderejoin.Request{
-		Endpoints: endpoints, ClusterID: o.ClusterID, DataDir: o.OthersData, Mode: noderestore.Mode(o.Mode), ID: o.ID, Now: time.Now(),
+		Endpoints: endpoints, ClusterID: o.ClusterID, DataDir: o.OthersData, Mode: noderun.Mode(o.Mode), ID: o.ID, Now: time.Now(),
 	})
 	if err != nil {
 		return err

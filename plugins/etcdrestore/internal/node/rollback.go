@@ -14,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -105,7 +106,7 @@ func (o *NodeRollbackOptions) Run(ctx context.Context, args []string) error {
 	}
 	fmt.Fprintf(o.Streams.ErrOut, "The old data is now in %s, as a snapshot.\n", o.Source)
 
-	if old.Mode == noderestore.ModeSwap {
+	if old.Mode == noderun.ModeSwap {
 		o.Mode = string(old.Mode)
 	}
 	o.manifestsOf = old.Replaced

@@ -14,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
@@ -286,7 +287,7 @@ func newWorkReport(run *journal.Run) workReport {
 	r.OldDataDir = plan.OldDataDir()
 	r.DataDir = p.NewData
 	r.Missing = state.Missing
-	if p.Mode == noderestore.ModeSwap {
+	if p.Mode == noderun.ModeSwap {
 		r.DataDir = p.OldData
 	}
 	if state.Outcome == journal.RolledBack {

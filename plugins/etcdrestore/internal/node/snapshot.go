@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/save"
+	"github.com/etcd-restore/etcd-restore/pkg/host/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/link/agent"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
@@ -111,7 +112,7 @@ func (o snapshotOptions) decide(ctx context.Context, r nodeapi.DecideRequest) (d
 	b.ReadElsewhere = true
 	b.Routine = &d.Routine
 	d.Decision, d.Notes, err = noderestore.Decide(wrapping.AssumeSums(ctx, b.Snapshot, r.Hashed), b)
-	d.NoDowngrade = errors.Is(err, noderestore.ErrDowngrade)
+	d.NoDowngrade = errors.Is(err, downgrade.ErrRefused)
 	for _, notes := range [][]string{d.Notes, d.Routine.Always, d.Routine.IfOwn} {
 		for i, note := range notes {
 			notes[i] = o.withoutRoot(note)

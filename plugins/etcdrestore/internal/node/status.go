@@ -19,6 +19,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -109,12 +110,6 @@ func Locate(ctx context.Context, o *NodeOptions) (Here, error) {
 	return Here{Name: facts.Hostname, Planeless: facts.Planeless(), Verdict: newNodeStatus(facts, o.Program).Verdict}, nil
 }
 
-// Verdict returns the verdict on this node, and its name.
-func (o *NodeOptions) Verdict(ctx context.Context) (name string, v results.Verdict, err error) {
-	here, err := Locate(ctx, o)
-	return here.Name, here.Verdict, err
-}
-
 // nodeStatus is the output of node status -o json.
 type nodeStatus struct {
 	cli.TypeMeta
@@ -158,7 +153,7 @@ func restoredOf(f *node.Facts) *topology.Restored {
 			restored := &topology.Restored{Run: r.Name, Decision: d.ID, ClusterID: d.ClusterID, Time: r.State.Changed, LeftOut: d.LeftOut()}
 			restored.Earlier = earlierMembers(f)
 			root := strings.TrimSuffix(f.Data.Dir.Local, f.Data.Dir.Path)
-			if info, err := os.Stat(filepath.Join(root, plan.Node.NewData, "member")); err == nil && info.IsDir() && plan.Node.Mode != noderestore.ModeSwap { // with mode swap, the new data has the old path
+			if info, err := os.Stat(filepath.Join(root, plan.Node.NewData, "member")); err == nil && info.IsDir() && plan.Node.Mode != noderun.ModeSwap { // with mode swap, the new data has the old path
 				restored.DataDir = plan.Node.NewData
 			}
 			return restored

@@ -18,6 +18,7 @@ import (
 
 	"github.com/coreos/go-semver/semver"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
@@ -135,7 +136,7 @@ func etcdHost(f *node.Facts) *node.Facts {
 func etcdHostUnit(t *testing.T) *node.Facts {
 	f := etcdHost(unit(healthy(t)))
 	f.Manifests.Folder = &staticpod.Folder{Path: f.Manifests.Path}
-	f.Runtime = node.Runtime{Endpoint: cri.DefaultEndpoint, Err: cri.ErrUnreachable}
+	f.Runtime = node.Runtime{Endpoint: nodesetup.DefaultRuntimeEndpoint, Err: cri.ErrUnreachable}
 	f.Kubelet = node.Kubelet{Err: controlplane.ErrNoKubelet, ConfigErr: fs.ErrNotExist}
 	return f
 }
@@ -232,7 +233,7 @@ func scenarios(t *testing.T) map[string]*node.Facts {
 		}),
 		"everything-dead": edit(dead(t), func(f *node.Facts) {
 			f.Kubelet = node.Kubelet{Err: controlplane.ErrNoKubelet, ConfigErr: fs.ErrNotExist}
-			f.Runtime = node.Runtime{Endpoint: cri.DefaultEndpoint, Err: cri.ErrUnreachable}
+			f.Runtime = node.Runtime{Endpoint: nodesetup.DefaultRuntimeEndpoint, Err: cri.ErrUnreachable}
 			f.Certificates[0].Bad = fmt.Errorf("%w: /etc/kubernetes/pki/etcd/server.crt expired on 2026-11-25 12:00 UTC", kubeadm.ErrCertificate)
 		}),
 		"not-root": edit(dead(t), func(f *node.Facts) {

@@ -19,7 +19,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 )
 
@@ -50,7 +50,7 @@ const stopGrace = 3 * time.Second
 
 func stopEtcd(ctx context.Context, f *node.Facts) error {
 	if topology.Serves(f.Live) {
-		return hint.New(fmt.Errorf("%w: etcd serves", noderestore.ErrChanged), "see %s", hint.OnNode("status"))
+		return hint.New(fmt.Errorf("%w: etcd serves", noderun.ErrChanged), "see %s", hint.OnNode("status"))
 	}
 
 	by := f.Etcd.Runner()

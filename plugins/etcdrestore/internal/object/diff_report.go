@@ -243,12 +243,12 @@ func (d *diffReport) text(paint paint) string {
 		p.Section("")
 	}
 	if d.OtherKeys > 0 && len(d.chosen) == 0 {
-		p.Line("note: the difference also includes %s of other programs", output.Counted(d.OtherKeys, "key"))
+		p.Line("note: the difference also includes %s of other programs", output.Count(d.OtherKeys, "key"))
 	}
 	if d.Noise > 0 && d.spec {
-		p.Line("note: %s hidden", output.Counted(d.Noise, "automatic change"))
+		p.Line("note: %s hidden", output.Count(d.Noise, "automatic change"))
 	} else if d.Noise > 0 && !d.all {
-		p.Line("note: %s hidden; --all shows them", output.Counted(d.Noise, "routine change"))
+		p.Line("note: %s hidden; --all shows them", output.Count(d.Noise, "routine change"))
 	}
 
 	for _, w := range output.FirstMessages(d.Warnings) {

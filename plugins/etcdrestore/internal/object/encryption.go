@@ -261,7 +261,7 @@ func (r encryptionReport) Words() string {
 
 	for _, g := range r.Groups {
 		if g.Failed > 0 && g.Readable == "no" {
-			p.Fold("  ", "    ", g.Resource+": "+output.Counted(g.Failed, "value")+" of "+strconv.Itoa(g.Values)+" failed, first "+escapedName(g.First))
+			p.Fold("  ", "    ", g.Resource+": "+output.Count(g.Failed, "value")+" of "+strconv.Itoa(g.Values)+" failed, first "+escapedName(g.First))
 		}
 	}
 
@@ -269,7 +269,7 @@ func (r encryptionReport) Words() string {
 	case len(r.Groups) == 0:
 		p.Line("No keys found under the API server's etcd prefix.")
 	case plain > 0:
-		p.Line("Not encrypted, and readable: %s of %s.", output.Counted(values, "value"), output.Counted(plain, "resource"))
+		p.Line("Not encrypted, and readable: %s of %s.", output.Count(values, "value"), output.Count(plain, "resource"))
 	}
 	return p.String()
 }

@@ -184,7 +184,7 @@ func (g *getter) all(ctx context.Context, choices []choice, list *listPrinter) e
 	}
 
 	if unreadable > 0 {
-		list.leftOut = output.WithHint(fmt.Errorf("the list lacks %s: %w", output.Counted(unreadable, "object"), first),
+		list.leftOut = output.WithHint(fmt.Errorf("the list lacks %s: %w", output.Count(unreadable, "object"), first),
 			"%s", cmp.Or(advice, "use another snapshot for these objects"))
 	}
 	g.printNote()

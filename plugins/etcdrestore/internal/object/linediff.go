@@ -38,7 +38,7 @@ func diffLines(was, is string) (lines []string) {
 		add("+", h.added, h.removed)
 	}
 	if more := total - len(lines); more > 0 {
-		lines = append(lines, "and "+output.Counted(more, "more line"))
+		lines = append(lines, "and "+output.Count(more, "more line"))
 	}
 	return lines
 }

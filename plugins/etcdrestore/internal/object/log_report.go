@@ -368,10 +368,10 @@ func (r *logReport) end() error {
 	}
 
 	if left := r.log.LeftOut; left > 0 {
-		note("note: %s hidden; --all shows them", output.Counted(left, "automatic change"))
+		note("note: %s hidden; --all shows them", output.Count(left, "automatic change"))
 	}
 	if r.encrypted > 0 && r.Config == "" {
-		note("note: %s encrypted; to see them, add --%s FILE", output.Counted(r.encrypted, "change"), cli.ProviderConfigFlag)
+		note("note: %s encrypted; to see them, add --%s FILE", output.Count(r.encrypted, "change"), cli.ProviderConfigFlag)
 	}
 	if end := r.log.Until.Time; !r.Watch && r.log.Ends.Add(2*time.Minute).Before(cmp.Or(end, time.Now())) {
 		note("note: the archive ends at %s, %s ago", r.log.Ends.Local().Format(full), notation.Period(time.Since(r.log.Ends)))

@@ -171,7 +171,7 @@ func (o *LsOptions) Run(ctx context.Context) error {
 		if err := o.printAs(list, func() []string { return list.names(known.qualifier()) }); err != nil || list.Unasked == 0 {
 			return err
 		}
-		return output.WithHint(fmt.Errorf("%s left out, because the labels cannot be read", output.Counted(list.Unasked, "value")),
+		return output.WithHint(fmt.Errorf("%s left out, because the labels cannot be read", output.Count(list.Unasked, "value")),
 			"to list them, omit -l; for encrypted objects, add --%s", cli.ProviderConfigFlag)
 	})
 }

@@ -154,7 +154,7 @@ const wide = "wide"
 // complete returns a completer for words that are read from a snapshot.
 func (o *ObjectsOptions) complete(file string, words func(*kubeobject.Index, *kubeobject.Names) ([]string, error)) cli.Completer {
 	return cli.CompleteWith(func(ctx context.Context, _ []string) ([]string, error) {
-		f, err := snapshot.Open(file)
+		f, err := snapshot.OpenContext(context.Background(), file)
 		if err != nil {
 			return nil, err
 		}

@@ -409,7 +409,7 @@ func (o *UndoOptions) progressOf(what string) func(done, total int) {
 	return func(done, total int) {
 		if o.Progress != output.ProgressNone && time.Since(last) > 2*time.Second {
 			last = time.Now()
-			fmt.Fprintf(o.streams.ErrOut, "%s: %d of %s\n", what, done, output.Counted(total, "object"))
+			fmt.Fprintf(o.streams.ErrOut, "%s: %d of %s\n", what, done, output.Count(total, "object"))
 		}
 	}
 }

@@ -106,7 +106,7 @@ func (r *undoReport) printChanges(p *output.Page) {
 		p.Command(r.oldestCommand)
 	}
 	if r.olderChanges > 0 {
-		p.Line("The history has %s.", output.Counted(r.olderChanges, "older change"))
+		p.Line("The history has %s.", output.Count(r.olderChanges, "older change"))
 	}
 }
 

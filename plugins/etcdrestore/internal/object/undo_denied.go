@@ -58,6 +58,6 @@ func (r *undoReport) printDenied(p *output.Page) {
 	p.Fold("x ", "  ", few(resources.numbers()))
 	p.Fold("    ", "    ", "not compared with the cluster: "+denied[0].Reason)
 	if r.moment != nil && r.moment.Missing > 0 {
-		p.Fold("    ", "    ", "etcd's history shows the deletion of "+output.Counted(r.moment.Missing, "selected object"))
+		p.Fold("    ", "    ", "etcd's history shows the deletion of "+output.Count(r.moment.Missing, "selected object"))
 	}
 }

@@ -136,7 +136,7 @@ func newUndoReport(o *UndoOptions, server string, state *kubeobject.Index) (*und
 		return r, nil
 	}
 	if m := o.moment; m.Earlier > 0 {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("%s had already been deleted before that; to restore from before these deletions: %s", output.Counted(m.Earlier, "object"), o.command(m.Before)))
+		r.Warnings = append(r.Warnings, fmt.Sprintf("%s had already been deleted before that; to restore from before these deletions: %s", output.Count(m.Earlier, "object"), o.command(m.Before)))
 	}
 	at, err := state.Time()
 	r.Time = notation.TimeField(at)
@@ -320,7 +320,7 @@ func (r *undoReport) failure(err error) error {
 	if len(r.Commands) > 0 {
 		next = "read the reasons and warnings above, then run the commands in order"
 	}
-	return output.WithHint(fmt.Errorf("%w: %s %s", ErrUndone, output.Counted(n, "object"), what), "%s", strings.Join(append([]string{next}, r.advice...), "\n"))
+	return output.WithHint(fmt.Errorf("%w: %s %s", ErrUndone, output.Count(n, "object"), what), "%s", strings.Join(append([]string{next}, r.advice...), "\n"))
 }
 
 func (r *undoReport) count(actions ...undo.Action) (n int) {

@@ -210,7 +210,7 @@ func (o *UndoOptions) findEarlier(ctx context.Context, s undo.Snapshot, want und
 func (o *UndoOptions) warnOfDeletion(ctx context.Context, s undo.Snapshot, want undo.Selection) error {
 	m, err := s.Before(ctx, want)
 	if err == nil && m.Missing > 0 && m.Revision != o.offered {
-		o.warn("this state is from after the deletion of %s that you have selected; to restore from before that: %s", output.Counted(m.Missing, "object"), o.command(m.Revision))
+		o.warn("this state is from after the deletion of %s that you have selected; to restore from before that: %s", output.Count(m.Missing, "object"), o.command(m.Revision))
 	}
 	if isNotInHistory(err) {
 		return nil

@@ -259,7 +259,7 @@ func (r *undoReport) printSummary(p *output.Page, objects []undoFact) {
 	}
 
 	if hidden > 0 {
-		p.Line("The reasons or differences of %s are not shown.", output.Counted(hidden, "more object"))
+		p.Line("The reasons or differences of %s are not shown.", output.Count(hidden, "more object"))
 	}
 	p.Line("-o json lists each object.")
 }
@@ -365,29 +365,29 @@ func (r *undoReport) printTotals(p *output.Page) {
 	earlier := r.changedEarlier()
 	denied := len(r.denied())
 	p.Line("%s %s, %d unchanged, %d differ, %d cannot be restored",
-		output.Counted(changes, "object"), verb, r.count(undo.Same)-earlier, r.count(undo.Conflict), r.count(undo.Fail)-denied)
+		output.Count(changes, "object"), verb, r.count(undo.Same)-earlier, r.count(undo.Conflict), r.count(undo.Fail)-denied)
 
 	if denied > 0 {
-		p.Line("%s not compared", output.Counted(denied, "object"))
+		p.Line("%s not compared", output.Count(denied, "object"))
 	}
 	if earlier > 0 {
-		p.Line("%s changed earlier, and not reverted", output.Counted(earlier, "object"))
+		p.Line("%s changed earlier, and not reverted", output.Count(earlier, "object"))
 	}
 	if len(recreated) > 0 {
 		p.Fold("note: ", "      ", "deleted and created again, with the same content but another UID: "+few(recreated))
 	}
 	if generated > 0 {
-		p.Line("left out: %s that Kubernetes generates itself", output.Counted(generated, "object"))
+		p.Line("left out: %s that Kubernetes generates itself", output.Count(generated, "object"))
 	}
 
 	more := len(left.words) - 2*mostRemarks
 	left.words = left.words[:min(len(left.words), 2*mostRemarks)]
 	left.each(func(what string, n int) { p.Fold("left out: ", "          ", fmt.Sprintf("%s (%d)", what, n)) })
 	if more > 0 {
-		p.Line("left out: other objects, for %s", output.Counted(more, "more reason"))
+		p.Line("left out: other objects, for %s", output.Count(more, "more reason"))
 	}
 	untried.each(func(why string, n int) {
-		p.Fold("note: ", "      ", fmt.Sprintf("%s not tested in the dry run: %s", output.Counted(n, "object"), why))
+		p.Fold("note: ", "      ", fmt.Sprintf("%s not tested in the dry run: %s", output.Count(n, "object"), why))
 	})
 }
 

@@ -35,7 +35,7 @@ func (r CheckReport) Words() string {
 		p.Fold(fmt.Sprintf("  %-8s %-12s ", result.State, result.Check), "                        ", result.Evidence)
 	}
 	if r.Err() == nil { // otherwise the error follows
-		p.Section("All %s passed.", output.Counted(len(r.Results), "check"))
+		p.Section("All %s passed.", output.Count(len(r.Results), "check"))
 	}
 	return p.String()
 }

@@ -155,7 +155,7 @@ func (f failureFact) restarts() string {
 	case f.most == 0:
 		return ""
 	case f.fewest == f.most:
-		return ", " + output.Counted(int(f.most), "restart")
+		return ", " + output.Count(int(f.most), "restart")
 	}
 	return fmt.Sprintf(", %d to %d restarts", f.fewest, f.most)
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -56,15 +56,15 @@ func (r FixPathsReport) Words() string {
 }
 
 // OldPathWords describes what a restore does with the old data or log in dir.
-func OldPathWords(part *noderestore.Part, dir string) string {
-	if part.Mode == noderestore.ModeSwap {
+func OldPathWords(part *noderun.Part, dir string) string {
+	if part.Mode == noderun.ModeSwap {
 		return dir
 	}
 	return dir + "; it moves aside at the end, and a barrier keeps etcd from starting there"
 }
 
 // ForeignWords names the files of other programs that a run moves aside. It returns "" if there are none.
-func ForeignWords(part *noderestore.Part) string {
+func ForeignWords(part *noderun.Part) string {
 	var all []string
 	for _, m := range part.Foreign {
 		all = append(all, fmt.Sprintf("files that are not etcd's move from %s to %s, so check the jobs that use them: %s",

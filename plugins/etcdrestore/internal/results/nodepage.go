@@ -102,7 +102,7 @@ func (n nodePage) containerWords(c *topology.Container) string {
 	}
 
 	if c.Restarts > 0 {
-		text += ", " + output.Counted(int(c.Restarts), "restart")
+		text += ", " + output.Count(int(c.Restarts), "restart")
 	}
 	return text
 }

@@ -59,7 +59,7 @@ func lostWrites(d *noderestore.Decision) string {
 	case !known:
 		return "all writes after the snapshot; the number is unknown, because a restore has raised the revision since"
 	case n > 0:
-		return fmt.Sprintf("%s after the snapshot", output.Counted(int(n), "revision"))
+		return fmt.Sprintf("%s after the snapshot", output.Count(int(n), "revision"))
 	case d.Snapshot.Ahead && len(d.Proof.Missing) == 0:
 		return "all writes after the snapshot; the number is unknown, because the old data is older than the snapshot"
 	case len(d.Proof.Missing) > 0 && len(d.Proof.Missing) < len(d.Old):

@@ -58,6 +58,6 @@ func (r PruneReport) Words() string {
 // runWords adds the number of runs that are not among the items.
 func (r PruneReport) runWords(p *output.Page) {
 	if r.Runs > 0 {
-		p.Line("Also kept: %s, with the original manifests. To see what can be removed, add --all.", output.Counted(r.Runs, "restore record"))
+		p.Line("Also kept: %s, with the original manifests. To see what can be removed, add --all.", output.Count(r.Runs, "restore record"))
 	}
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -25,7 +25,7 @@ func (r RejoinPlan) Words() string {
 	p.Fact("Endpoints:", "%s", strings.Join(r.Plan.Endpoints, ", "))
 
 	p.Fact("New data:", "%s, as a learner at first", r.Plan.DataDir())
-	if r.Plan.Node.Mode == noderestore.ModeSwap {
+	if r.Plan.Node.Mode == noderun.ModeSwap {
 		p.Fact("Old data:", "%s moves to %s", r.Plan.Node.OldData, r.Plan.Node.NewData)
 	} else {
 		p.Fact("Old data:", "%s moves aside at the end, and a barrier keeps etcd from starting there", r.Plan.Node.OldData)

@@ -8,6 +8,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -20,7 +21,7 @@ func ReplacementsTitle(d *noderestore.Decision) string {
 }
 
 // PrintReplacements adds the manifests that a node gets. Components with the same change share a line.
-func PrintReplacements(p *output.Page, node string, part *noderestore.Part) {
+func PrintReplacements(p *output.Page, node string, part *noderun.Part) {
 	var changes, flags []string
 	names := map[string][]string{} // of the components, by change
 	for _, r := range part.Replacements {

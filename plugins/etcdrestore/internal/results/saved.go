@@ -34,7 +34,7 @@ func (r SavedReport) Words() string {
 	}
 	p.Fact("Source:", "%s", from)
 	p.Fact("Member:", "%s", output.Joined(" ", r.MemberName, output.Parens(r.MemberID)))
-	p.Fact("Revision:", "%d, %s, %s", r.Revision, output.Counted(r.TotalKey, "key"), output.Size(r.Size))
+	p.Fact("Revision:", "%d, %s, %s", r.Revision, output.Count(r.TotalKey, "key"), output.Size(r.Size))
 	p.Fact("DB SHA-256:", "%s", r.SHA256)
 
 	if !r.Kubernetes {

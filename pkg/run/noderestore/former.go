@@ -1,0 +1,12 @@
+package noderestore
+
+import (
+	"github.com/etcd-restore/etcd-restore/pkg/host/downgrade"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
+)
+
+// Errors of other packages.
+var (
+	ErrFinished  = noderun.ErrFinished
+	ErrDowngrade = downgrade.ErrRefused
+)
