@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -14,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/link/agent"
@@ -74,6 +76,25 @@ func TestAgentAlone(t *testing.T) {
 	code := Run(t.Context(), cli.Streams{In: strings.NewReader(""), Out: &bytes.Buffer{}, ErrOut: &errOut}, []string{"agent"})
 	if code != 2 || !strings.Contains(errOut.String(), "exit_error") {
 		t.Errorf("exit code %d: %s", code, errOut.String())
+	}
+}
+
+// TestAgentOfOtherProtocol checks that the agent does not run a request with a missing or different protocol number,
+// and that the workstation then names the fix.
+func TestAgentOfOtherProtocol(t *testing.T) {
+	t.Parallel()
+	for name, line := range map[string]string{
+		"missing":      `{"args":["version"]}{"Once":{"ID":"a"}}`,
+		"different":    fmt.Sprintf(`{"args":["version"],"protocol":%d}`, transport.Protocol+1),
+		"other fields": fmt.Sprintf(`{"args":"version","new":true,"protocol":%d}`, transport.Protocol+1),
+	} {
+		var out bytes.Buffer
+		outcome := transport.NewOutcome("cp1", nil)
+		code := Run(t.Context(), cli.Streams{In: strings.NewReader(line + "\n0\r\n"), Out: &out, ErrOut: outcome}, []string{transport.AgentVerb})
+		err := outcome.Err(code)
+		if !errors.Is(err, transport.ErrProtocol) || !strings.Contains(hint.Of(err), "--node-program") || out.Len() > 0 {
+			t.Errorf("%s: error %v, hint %q, output %q", name, err, hint.Of(err), &out)
+		}
 	}
 }
 

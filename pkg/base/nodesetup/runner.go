@@ -12,8 +12,8 @@ type Runner struct {
 	name string
 }
 
-// NewRunner returns the runner of a kind. unit is the name of its systemd unit, or "" if it has none. If kind is "", as in
-// reports of older versions, or if only a later version knows it, the runner is that unit or else a static pod.
+// NewRunner returns the runner of a kind. unit is the name of its systemd unit, or "" if it has none. If kind is ""
+// or unknown, the runner is that unit or else a static pod.
 func NewRunner(kind RunnerKind, unit string) Runner {
 	if _, known := kinds[kind]; known {
 		return Runner{kind, unit}

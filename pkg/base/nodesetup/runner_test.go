@@ -24,7 +24,7 @@ func TestSigns(t *testing.T) {
 	}
 }
 
-// Older versions report no kind, and later ones may report a new one.
+// The kind may be missing, or one that only a later version knows.
 func TestOtherVersions(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []RunnerKind{"", "of-a-later-version"} {

@@ -4,7 +4,7 @@ import "path"
 
 // Setup describes a node. All paths are paths on the node. A setting that the node does not specify has kubeadm's default.
 //
-// The methods treat nil as Default(), because reports of older versions contain no setup.
+// The methods treat nil as Default(), because the reports of a StatefulSet contain no setup.
 type Setup struct {
 	Manifests    string `json:"manifests"`          // the kubelet's staticPodPath
 	Certificates string `json:"certificates"`       // kubeadm's certificatesDir

@@ -53,6 +53,7 @@ const (
 	NoSuchNode       Code = "no-such-node"       // no node or pod has that name
 	SSHConfig        Code = "ssh-config"         // ssh cannot use its configuration file
 	NoConnection     Code = "no-connection"      // a node cannot be reached, or the connection broke
+	OtherProtocol    Code = "other-protocol"     // the program on a node speaks another protocol
 	NotAdmitted      Code = "not-admitted"       // admission control rejects the helper pod
 	TransferDamaged  Code = "transfer-damaged"   // a file did not arrive on a node as it was sent
 	NotControlPlane  Code = "not-control-plane"  // the machine has no control plane and no etcd

@@ -46,9 +46,8 @@ func TestReceived(t *testing.T) {
 	if IsLocal(err, errLocked) || !IsLocal(errors.Join(err, errLocked), errLocked) {
 		t.Error("IsLocal must only find the sentinels of this process")
 	}
-	const old = "not a kubeadm control-plane node: there is no /etc/kubernetes/manifests"
-	if !Has(Received("", nil, old), NotControlPlane) || Received(Other, nil, old) != nil {
-		t.Error("the text must count if, and only if, an older version has sent it")
+	if Received(Other, nil, "any text") != nil {
+		t.Error("an error without a reason must not get one")
 	}
 }
 

@@ -6,11 +6,11 @@ import (
 )
 
 // Received returns an error with the reasons that another process has printed in the JSON of its error, or nil if
-// that error has none. errors.Is finds the sentinels with these reasons in it. message is only used if first is "",
-// because then an older version has printed the error.
+// that error has none. errors.Is finds the sentinels with these reasons in it. message is only used to recognize
+// a program that has no protocol number.
 func Received(first Code, causes []Code, message string) error {
-	if first == "" && Stored("", message).Is(NotControlPlane) { // no other reason of an older version is needed
-		first = NotControlPlane
+	if message == refusedProtocol {
+		first = OtherProtocol
 	}
 	if first == "" || first == Other {
 		return nil

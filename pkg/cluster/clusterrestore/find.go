@@ -43,7 +43,7 @@ func Find(ctx context.Context, nodes []transport.Node, run string) (*Found, Node
 		for j, r := range list.Items {
 			selected := run == "" || r.Name == run
 			switch {
-			case r.State == "damaged" && reason.Stored(r.Reason, r.Error).Is(reason.RunDamaged):
+			case r.State == "damaged" && r.Reason == reason.RunDamaged:
 				return nil, nil, fmt.Errorf("%s: run %s: %w: %s", nodes[i].Name(), r.Name, journal.ErrCorrupt, r.Error)
 			case r.State == "damaged": // the node could not read the journal
 				return nil, nil, fmt.Errorf("%s: run %s: %s", nodes[i].Name(), r.Name, r.Error)

@@ -170,6 +170,9 @@ func (f *Fleet) collect(ctx context.Context, requests *HeadStart, r SurveyReques
 	for _, a := range in.Answers {
 		errs = append(errs, a.Err)
 	}
+	if err := f.otherProtocol(errs); err != nil {
+		return in, err
+	}
 	if err := linkLost(errs); err != nil && !r.OnlyShown {
 		return in, err
 	}
@@ -214,6 +217,21 @@ func (f *Fleet) collect(ctx context.Context, requests *HeadStart, r SurveyReques
 
 	in.Snapshots = snapshots.wait()
 	return in, ctx.Err()
+}
+
+// otherProtocol returns the error of the first node whose program speaks another protocol, or nil. Such a node may
+// be healthy, so a diagnosis must not count it as unreachable.
+func (f *Fleet) otherProtocol(answers []error) error {
+	errs := slices.Clone(answers)
+	for _, n := range f.Failed {
+		errs = append(errs, n.Err)
+	}
+	for _, err := range errs {
+		if errors.Is(err, transport.ErrProtocol) {
+			return err
+		}
+	}
+	return nil
 }
 
 // withAPIServer returns the nodes whose API server is ready, or may be. answers[i] is the answer of f.All[i].

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
@@ -30,7 +31,7 @@ func TestRejoinArguments(t *testing.T) {
 		job, err := newJob(fleettest.New(), r, others)
 		return job.Job("").Args, err
 	}
-	dead := proof.Facts{Node: "cp4", Etcd: proof.Etcd{Error: "refused"}}
+	dead := proof.Facts{Node: "cp4", Etcd: proof.Etcd{Error: "refused", Reason: reason.NoAnswer}}
 	args, err := arguments([]proof.Facts{dead, fleettest.Facts("cp1", "a1"), fleettest.Facts("cp2", "a2")})
 	want := "node rejoin --endpoints=https://10.0.0.1:2379,https://10.0.0.2:2379 --cluster-id=c1 --sync-timeout=1m0s --others-data-dir=/var/lib/etcd --yes"
 	if err != nil || strings.Join(args, " ") != want {

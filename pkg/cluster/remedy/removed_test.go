@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
@@ -23,7 +24,7 @@ func TestRemovedMember(t *testing.T) {
 		"uncommitted entries":  {3, func(r reports) { r.removed.Data.Log.LastIndex = 990 }, nil},
 		"between two crashes": {3, func(r reports) {
 			r.removed.Data.InUse, r.removed.Data.Log = true, nil
-			r.removed.Health = topology.Health{Error: "deadline exceeded"}
+			r.removed.Health = topology.Health{Error: "deadline exceeded", Reason: reason.NoAnswer}
 		}, nil},
 		"one of two, which knows of its removal": {2, func(r reports) {
 			r.removed.Data.Removed, r.removed.Data.Members = []string{"a2"}, r.first.Data.Members

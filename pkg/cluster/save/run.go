@@ -57,8 +57,7 @@ func (p *Plan) Run(ctx context.Context, f *fleet.Fleet, file string) (*Result, e
 	member, _ := strconv.ParseUint(loan.MemberID, 16, 64) // 0 for the copy of a file
 
 	if onNode {
-		unverified := loan.From == nodeapi.FromFile
-		exported, err := p.export(ctx, loan, to, nodeapi.ExportRequest{File: *loan.File, To: at.File, Force: p.force, Member: member, Unverified: unverified})
+		exported, err := p.export(ctx, loan, to, nodeapi.ExportRequest{File: *loan.File, To: at.File, Force: p.force, Member: member})
 		r.Hash = exported.Hash
 		r.Written = savefile.Digest{Size: exported.Size, SHA256: exported.SHA256}
 		return r, err

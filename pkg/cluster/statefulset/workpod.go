@@ -251,16 +251,24 @@ func (w *WorkPod) Run(ctx context.Context, c transport.Command) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err == nil && code != pod.Killed && w.runs(ctx):
-		if err = out.Err(code); errors.Is(err, etcdclient.ErrDenied) {
-			return hint.New(err, credentials)
-		}
-		return err
+		return w.withHint(out.Err(code))
 	case err == nil:
 		return fmt.Errorf("%s: %w: its work pod was deleted, or ran out of memory", w.pod, transport.ErrConnection)
 	case apierrors.IsNotFound(err):
 		return fmt.Errorf("%s: %w: %w", w.pod, transport.ErrConnection, err)
 	}
 	return fmt.Errorf("%s: %w", w.pod, s.explain("create pods/exec", err))
+}
+
+// withHint replaces the hint of a failed command if a work pod needs another fix than a node.
+func (w *WorkPod) withHint(err error) error {
+	switch {
+	case errors.Is(err, etcdclient.ErrDenied):
+		return hint.New(err, credentials)
+	case errors.Is(err, transport.ErrProtocol) && w.program() == Program:
+		return hint.New(err, "the image %s contains another release. Give an image of this release: --image IMAGE", w.set.options.Image)
+	}
+	return err
 }
 
 func (s *Set) container(podName, name string) pod.Container {

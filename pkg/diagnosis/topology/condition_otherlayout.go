@@ -16,7 +16,7 @@ func (r *Report) distribution() (layout.Distribution, bool) {
 	return layout.Named(r.Layout.Name)
 }
 
-// ran reports whether a node has this layout. Reports of older versions have no layout.
+// ran reports whether a node has this layout.
 func (r *Report) ran(name string) bool { return r != nil && r.Layout != nil && r.Layout.Name == name }
 
 // otherLayout returns the advice for an etcd that neither kubeadm's manifest nor a known unit runs.

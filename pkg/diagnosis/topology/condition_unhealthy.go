@@ -455,7 +455,7 @@ func (r *Report) foreign(c Certificate) bool {
 	if c.File == "" || c.Renew != "" || c.ofKubelet() {
 		return false
 	}
-	if r.Setup == nil { // older versions only knew the default directory
+	if r.Setup == nil { // the pod of a StatefulSet
 		return !strings.Contains(c.File, nodesetup.DefaultCertificates+"/")
 	}
 	return c.Foreign
@@ -463,7 +463,7 @@ func (r *Report) foreign(c Certificate) bool {
 
 // renewedElsewhere reports whether it is the certificate of an API server for an etcd on other hosts.
 func (c Certificate) renewedElsewhere() bool {
-	return c.Name == "apiserver-etcd-client" && reason.Stored(c.RenewReason, c.RenewNote).Is(reason.RenewOnEtcdHost)
+	return c.Name == "apiserver-etcd-client" && c.RenewReason == reason.RenewOnEtcdHost
 }
 
 // renewOne returns the steps that renew a certificate or show its state.
@@ -483,7 +483,7 @@ func (r *Report) renewOne(c Certificate) []Step {
 
 // doubled reports whether the directory has several manifests of etcd.
 func (r *Report) doubled() bool {
-	return reason.Stored(r.Etcd.Reason, r.Etcd.Error).Is(reason.SeveralManifests)
+	return r.Etcd.Reason == reason.SeveralManifests
 }
 
 // clearStray returns the commands for stray files in the manifest directory. A file is only moved away

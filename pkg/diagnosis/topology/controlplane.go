@@ -92,9 +92,6 @@ func New(input Input, choice Choice) (*ControlPlane, error) {
 
 	for _, a := range input.Answers {
 		n := Node{Host: a.Host, Report: a.Report, runs: a.Runs}
-		if a.Report != nil {
-			a.Report.translate()
-		}
 		if a.Err != nil {
 			n.Error = a.Err.Error()
 			n.bare = errors.Is(a.Err, ErrBare)

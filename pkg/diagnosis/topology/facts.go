@@ -8,13 +8,6 @@ import (
 // A Report has an error field for each value that could not be determined. The functions below combine
 // the two into a fact, so that the conditions do not mistake an unknown value for a missing one.
 
-// translate sets the fields that a report of an older version lacks, from the text of its errors.
-func (r *Report) translate() {
-	if d := &r.Data; r.Layout == nil && reason.WasUnread(d.Error+d.DatabaseError) {
-		d.Unread = true
-	}
-}
-
 // etcd returns the status of the node's etcd. It is absent if the etcd does not answer.
 func (r *Report) etcd() Fact[Health] {
 	h := r.Health
@@ -23,7 +16,7 @@ func (r *Report) etcd() Fact[Health] {
 		return unknownFact[Health]("it was not asked")
 	case h.Error == "":
 		return knownFact(h)
-	case !h.OtherCA && reason.Stored(h.Reason, h.Error).Is(reason.NoAnswer):
+	case !h.OtherCA && h.Reason == reason.NoAnswer:
 		return absentFact[Health](h.Error)
 	default:
 		return unknownFact[Health](h.Error)
@@ -36,7 +29,7 @@ func (r *Report) kubelet() Fact[Kubelet] {
 	switch {
 	case k.Running:
 		return knownFact(k)
-	case k.Error == "" || reason.Stored(k.Reason, k.Error).Is(reason.NoKubelet):
+	case k.Error == "" || k.Reason == reason.NoKubelet:
 		return absentFact[Kubelet](k.Error)
 	default:
 		return unknownFact[Kubelet](k.Error)

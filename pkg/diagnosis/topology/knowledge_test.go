@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
-	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
 // facts returns functions that each hide one fact of a node, as a report does that could not determine it.
@@ -31,7 +31,7 @@ func facts() map[string]func(*topology.Report) {
 			r.Health, r.System = topology.Health{Error: "certificate: open /etc/kubernetes/pki/etcd/ca.crt: " + denied}, ""
 		},
 		"what a slow etcd answers": func(r *topology.Report) {
-			r.Health, r.System = topology.Health{Error: "https://127.0.0.1:2379: context deadline exceeded"}, ""
+			r.Health, r.System = topology.Health{Error: "https://127.0.0.1:2379: context deadline exceeded", Reason: reason.NoAnswer}, ""
 		},
 		"its data directory": func(r *topology.Report) {
 			r.Data = topology.Data{Path: r.Data.Path, Error: r.Data.Path + ": " + denied, Unread: true, MemberID: r.Data.MemberID, ClusterID: r.Data.ClusterID}
@@ -99,16 +99,6 @@ func everywhere() map[string]func(*topology.Input) {
 			}
 		},
 		"the hashes": func(in *topology.Input) { in.Hashes = nil },
-	}
-}
-
-// TestOldReport checks that data which an older program could not read is not taken for lost.
-func TestOldReport(t *testing.T) {
-	t.Parallel()
-	input := topologytest.Situation(t, 3, "cp2 stopped")
-	input.Answers[1].Report.Data = topology.Data{Path: "/var/lib/etcd", Error: "open /var/lib/etcd: permission denied"}
-	if n := newPlane(t, input, topology.Choice{}).Node("cp2"); n.State != topology.Unread {
-		t.Errorf("cp2 is %q", n.State)
 	}
 }
 

@@ -23,10 +23,10 @@ type Report struct {
 	Hostname string    `json:"hostname"`
 	Root     bool      `json:"root"` // the program ran as root, or in a work pod as the user of etcd
 
-	Layout *layout.Layout `json:"layout,omitempty"` // program that runs the control plane or etcd here; nil in reports of older versions
-	Role   *layout.Role   `json:"role,omitempty"`   // whether this host runs etcd, an API server, or both; older versions omit it, and then it is both
+	Layout *layout.Layout `json:"layout,omitempty"` // program that runs the control plane or etcd here
+	Role   *layout.Role   `json:"role,omitempty"`   // whether this host runs etcd, an API server, or both
 
-	Setup *nodesetup.Setup `json:"setup,omitempty"` // where the node has its files; absent for a StatefulSet, and in reports of older versions
+	Setup *nodesetup.Setup `json:"setup,omitempty"` // where the node has its files; absent for a StatefulSet
 
 	Manifests    Manifests     `json:"manifests"`
 	Etcd         Etcd          `json:"etcd"`
@@ -55,7 +55,7 @@ type Report struct {
 
 	PortHolder string `json:"portHolder,omitempty"` // which other etcd listens at an address of the stopped member
 
-	Failure *node.Failure `json:"failure,omitempty"` // absent on a healthy node, and in reports of older versions
+	Failure *node.Failure `json:"failure,omitempty"` // absent on a healthy node
 
 	System      string   `json:"system,omitempty"`      // UID of the namespace kube-system, if etcd serves
 	Authorities []string `json:"authorities,omitempty"` // SHA-256 of the public keys of the cluster's CAs

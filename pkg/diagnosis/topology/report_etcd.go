@@ -15,7 +15,7 @@ import (
 type Etcd struct {
 	Error            string               `json:"error,omitempty"`
 	Reason           reason.Code          `json:"reason,omitempty"` // of Error
-	RunBy            nodesetup.RunnerKind `json:"runBy,omitempty"`  // static-pod, unit, wrapped-unit, distribution, distribution-unit, statefulset or unknown; absent in reports of older versions
+	RunBy            nodesetup.RunnerKind `json:"runBy,omitempty"`  // static-pod, unit, wrapped-unit, distribution, distribution-unit, statefulset or unknown
 	Unit             string               `json:"unit,omitempty"`   // systemd unit that runs etcd; "" if a static pod does
 	Ended            string               `json:"ended,omitempty"`  // the error with which that unit or the pod of a StatefulSet has ended; "" if it runs
 	Image            string               `json:"image,omitempty"`

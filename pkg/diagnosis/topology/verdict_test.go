@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
@@ -61,7 +62,9 @@ func TestVerdict(t *testing.T) {
 			[]topology.Step{{Do: topology.DoOn, Node: "cp2", Arg: "crictl logs --tail 30 $(crictl ps -lq --name etcd) || journalctl -u kubelet -n 50"}},
 		},
 		"one hangs": {
-			three(on(1, func(r *topology.Report) { r.Health = topology.Health{Error: "deadline exceeded"} })), topology.StateDegraded, "etcd on cp2 is running, but does not answer",
+			three(on(1, func(r *topology.Report) {
+				r.Health = topology.Health{Error: "deadline exceeded", Reason: reason.NoAnswer}
+			})), topology.StateDegraded, "etcd on cp2 is running, but does not answer",
 			[]topology.Step{{Do: topology.DoOn, Node: "cp2", Arg: "crictl logs --tail 30 $(crictl ps -lq --name etcd) || journalctl -u kubelet -n 50"}},
 		},
 		"left out by a restore, and back": {

@@ -122,11 +122,10 @@ func (c Client) Import(ctx context.Context, f transport.File) (transport.File, e
 
 // ExportRequest names a snapshot that Save has made, and a new file on the same node.
 type ExportRequest struct {
-	File       LentFile
-	To         string // compressed if it ends in .gz or .zst
-	Force      bool   // replace an existing file
-	Member     uint64 // ID of the member that the snapshot comes from; 0: not known
-	Unverified bool   // the snapshot's own SHA-256 was not checked; older programs on a node only check it then
+	File   LentFile
+	To     string // compressed if it ends in .gz or .zst
+	Force  bool   // replace an existing file
+	Member uint64 // ID of the member that the snapshot comes from; 0: not known
 }
 
 // Exported describes the file that Export has written.

@@ -47,7 +47,11 @@ func (n *Node) checkRoot(ctx context.Context) error {
 		return fmt.Errorf("%s: %w", n.Name(), err)
 	}
 
-	if err := out.Err(code); err != nil {
+	err = out.Err(code)
+	if errors.Is(err, transport.ErrProtocol) { // a confined pod would get the same program
+		return err
+	}
+	if err != nil {
 		return hint.New(fmt.Errorf("%.0w%.0w%s", ErrNotStarted, errNoRoot, err.Error()), "%s", n.target.overSSH())
 	}
 	return nil

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 )
 
@@ -45,8 +44,7 @@ func (n *Node) runEncrypted(ctx context.Context, c call) error {
 
 	const unknownCommand = 2
 	if exit, is := errors.AsType[*transport.ExitError](err); is && exit.Code == unknownCommand && !exchanged {
-		err := fmt.Errorf("%s: %w: it is too old to encrypt its input and output, which sudo may record", n.Name(), transport.ErrProgram)
-		return hint.New(err, "give --node-program a file with the version of this program, or omit the flag")
+		return transport.OtherProtocol(n.Name())
 	}
 
 	onlyStreamFailed := err == nil && streamErr != nil

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http/httputil"
@@ -22,15 +23,24 @@ const AgentVerb = "agent"
 // maxRequest limits the line of arguments, in bytes. A longer one is refused.
 const maxRequest = 1 << 20
 
+// Protocol is the version of everything that the workstation and the program on a node exchange. Raise it if one
+// of them could misjudge a request or an answer of the previous release.
+const Protocol = 1
+
+// request is the first line of the agent's input.
 type request struct {
-	Args []string `json:"args"`
+	Args     []string    `json:"args"`
+	Protocol int         `json:"protocol"`
+	Hints    hint.Target `json:"hints,omitzero"`
+	Once     Once        `json:"once,omitzero"`
 }
 
-// extras is an optional second value in the first line. Earlier versions ignore it.
-type extras struct {
-	hint.Target
-	Once Once `json:",omitzero"`
+// OtherProtocol returns the error for a node whose program speaks another protocol than this one.
+func OtherProtocol(node string) error {
+	return hint.New(fmt.Errorf("%s: %w: %w", node, ErrProgram, ErrProtocol), sameRelease)
 }
+
+const sameRelease = "use the same release on this machine and on the nodes: replace or omit --node-program, or install the programs for the nodes again"
 
 // Input is the standard input of the agent. It ends only at Close, which the transport
 // calls when the agent has ended.
@@ -61,15 +71,10 @@ func (in Input) Close() error {
 }
 
 func encode(w io.Writer, c Command) error {
-	line, err := json.Marshal(request{c.Args})
+	line, err := json.Marshal(request{Args: c.Args, Protocol: Protocol, Hints: c.Hints, Once: c.Once})
 	if err != nil {
 		return err
 	}
-	if e := (extras{c.Hints, c.Once}); e != (extras{}) {
-		text, _ := json.Marshal(e) // it has no value that JSON lacks
-		line = append(line, text...)
-	}
-
 	if _, err := w.Write(append(line, '\n')); err != nil {
 		return err
 	}
@@ -92,17 +97,13 @@ func Accept(ctx context.Context, in io.Reader) (context.Context, []string, io.Re
 		return nil, nil, nil, err
 	}
 
-	var r request
-	d := json.NewDecoder(bytes.NewReader(line))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&r); err != nil || len(r.Args) == 0 {
-		return nil, nil, nil, fmt.Errorf("%w: no arguments in its first line", ErrRequest)
+	r, err := parseRequest(line)
+	if err != nil {
+		return nil, nil, nil, err
 	}
-	var e extras
-	_ = d.Decode(&e) // it is optional
 
-	ctx, cancel := context.WithCancelCause(WithOnce(hint.WithTarget(ctx, func() hint.Target { return e.Target }), e.Once))
-	if e.Once.Outlives {
+	ctx, cancel := context.WithCancelCause(WithOnce(hint.WithTarget(ctx, func() hint.Target { return r.Hints }), r.Once))
+	if r.Once.Outlives {
 		go func() {
 			if _, dropped := io.Copy(io.Discard, httputil.NewChunkedReader(buffered)); dropped == nil {
 				cancel(ErrGone)
@@ -127,6 +128,30 @@ func Accept(ctx context.Context, in io.Reader) (context.Context, []string, io.Re
 		}()
 	}
 	return ctx, r.Args, stdin, nil
+}
+
+// parseRequest checks the protocol first, because a request of another protocol may have other fields.
+func parseRequest(line []byte) (request, error) {
+	var version struct {
+		Protocol int `json:"protocol"`
+	}
+	if err := json.NewDecoder(bytes.NewReader(line)).Decode(&version); err != nil {
+		return request{}, fmt.Errorf("%w: %w", ErrRequest, err)
+	}
+	if version.Protocol != Protocol {
+		return request{}, hint.New(fmt.Errorf("%w: %w", ErrProgram, ErrProtocol), sameRelease)
+	}
+
+	var r request
+	d := json.NewDecoder(bytes.NewReader(line))
+	d.DisallowUnknownFields()
+	if err := d.Decode(&r); err != nil {
+		return request{}, fmt.Errorf("%w: %w", ErrRequest, err)
+	}
+	if len(r.Args) == 0 {
+		return request{}, fmt.Errorf("%w: the command is missing", ErrRequest)
+	}
+	return r, nil
 }
 
 func readLine(r *bufio.Reader) ([]byte, error) {
@@ -243,6 +268,8 @@ func (o *Outcome) Err(code int) error {
 	switch {
 	case code == 0:
 		return nil
+	case o.exit != nil && errors.Is(o.exit, ErrProtocol):
+		return OtherProtocol(o.node)
 	case o.exit != nil:
 		o.exit.Code = code
 		return o.exit

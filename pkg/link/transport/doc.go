@@ -5,9 +5,11 @@
 // them start the same command line, PROGRAM agent. They send the arguments on its
 // standard input, so that no shell interprets them:
 //
-//	{"args":["node","status","-o","json"]}\n     one line
+//	{"args":["node","status"],"protocol":1}\n    one line
 //	chunks as in HTTP/1.1 (RFC 9112, 7.1)        standard input of the command
 //	…                                            open for as long as the caller waits
+//
+// The agent refuses a missing or different [Protocol] before it runs the command.
 //
 // If that stream ends early, the caller has gone, and the agent stops the command, so
 // that nothing keeps running by accident. Jobs that have to outlive the connection are
@@ -79,6 +81,8 @@ var (
 	ErrRefused = reason.New(reason.NotAdmitted, "not admitted")
 	// ErrProgram is returned if this program cannot be used on a node.
 	ErrProgram = nodeprogram.ErrUnusable
+	// ErrProtocol is returned, with ErrProgram, if the program on a node speaks another [Protocol]. It has not run the command.
+	ErrProtocol = reason.New(reason.OtherProtocol, "it is from a release that speaks another protocol")
 	// ErrRequest is returned by the agent if its input does not come from a transport.
 	ErrRequest = errors.New("not a request of a transport")
 	// ErrGone is the cancellation cause of a command whose caller has gone.

@@ -313,13 +313,9 @@ func fetch(ctx context.Context, n Node, path string, s *sink) error {
 	w.Close()
 	<-written
 
-	var exit *ExitError
 	switch {
 	case s.err != nil:
 		return s.err
-	case s.flags != nil && errors.As(err, &exit) && exit.Code == 2: // an earlier version does not know the flag
-		s.flags = nil
-		return fetch(ctx, n, path, s)
 	case s.have == s.size && errors.Is(err, ErrConnection):
 		return nil
 	case s.have < s.size && err == nil:

@@ -44,10 +44,10 @@ func TestInput(t *testing.T) {
 func TestInputBroken(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct{ in string }{
-		"in a chunk":      {"{\"args\":[\"x\"]}\nff\r\nshort"},
-		"between chunks":  {"{\"args\":[\"x\"]}\n2\r\nok\r\n"},
-		"not even begun":  {"{\"args\":[\"x\"]}\n"},
-		"of another kind": {"{\"args\":[\"x\"]}\nhello there\r\n"},
+		"in a chunk":      {"{\"args\":[\"x\"],\"protocol\":1}\nff\r\nshort"},
+		"between chunks":  {"{\"args\":[\"x\"],\"protocol\":1}\n2\r\nok\r\n"},
+		"not even begun":  {"{\"args\":[\"x\"],\"protocol\":1}\n"},
+		"of another kind": {"{\"args\":[\"x\"],\"protocol\":1}\nhello there\r\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -68,8 +68,8 @@ func TestAcceptRefuses(t *testing.T) {
 		"nothing":       "",
 		"no line":       `{"args":["x"]}`,
 		"no JSON":       "node status\n",
-		"no arguments":  "{\"args\":[]}\n",
-		"another field": "{\"args\":[\"x\"],\"env\":[\"LD_PRELOAD=x\"]}\n",
+		"no arguments":  "{\"args\":[],\"protocol\":1}\n",
+		"another field": "{\"args\":[\"x\"],\"protocol\":1,\"env\":[\"LD_PRELOAD=x\"]}\n",
 		"endless":       strings.Repeat("x", 2<<20),
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -138,5 +138,18 @@ func TestOutcomeWithoutError(t *testing.T) {
 	_, _ = io.WriteString(o, "fatal: out of memory\n\n")
 	if err := o.Err(2); err == nil || err.Error() != "cp1: fatal: out of memory" {
 		t.Errorf("error %v", err)
+	}
+}
+
+// The releases without a protocol number refuse a request that contains one, with this line.
+func TestOutcomeOfProgramWithoutProtocol(t *testing.T) {
+	t.Parallel()
+	o := transport.NewOutcome("cp1", nil)
+	_, err := io.WriteString(o, `{"message_type":"exit_error","code":2,"message":"not a request of a transport: no arguments in its first line","reason":"other"}`+"\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := o.Err(2); !errors.Is(err, transport.ErrProtocol) || !errors.Is(err, transport.ErrProgram) {
+		t.Errorf("got %v, want ErrProtocol and ErrProgram", err)
 	}
 }

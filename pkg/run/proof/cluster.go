@@ -34,7 +34,7 @@ func (e *evaluation) servers(f *finding) {
 // isDown reports whether the error shows that the API server does not serve its clients. After any other
 // error, such as an unreadable kubeconfig, its state is unknown.
 func (a API) isDown() bool {
-	return reason.Stored(a.Reason, a.Error).Is(reason.NoAnswer, reason.APINotReady, reason.APICertificate, reason.NoManifest)
+	return slices.Contains([]reason.Code{reason.NoAnswer, reason.APINotReady, reason.APICertificate, reason.NoManifest}, a.Reason)
 }
 
 // noWitness is why a check lacks the objects of Kubernetes. An API server may still answer other clients.

@@ -136,7 +136,7 @@ func (e *evaluation) leader(f *finding) {
 	var term uint64
 	for _, n := range e.etcds {
 		switch {
-		case n.Etcd.Error != "" && !reason.Stored(n.Etcd.Reason, n.Etcd.Error).Is(reason.NoAnswer):
+		case n.Etcd.Error != "" && n.Etcd.Reason != reason.NoAnswer:
 			f.doubt("%s: %s", n.Node, n.Etcd.Error)
 			f.next = e.next()
 		case n.Etcd.Error != "":
@@ -275,7 +275,7 @@ func (e *evaluation) compacted(f *finding) {
 		switch {
 		case n.Run == nil:
 		case n.API.Expired || n.API.ExpiredError == "":
-		case !reason.Stored(n.API.ExpiredReason, n.API.ExpiredError).Is(reason.NotCompacted, reason.RevisionNotOld):
+		case n.API.ExpiredReason != reason.NotCompacted && n.API.ExpiredReason != reason.RevisionNotOld:
 			f.doubt("%s: %s", n.Node, n.API.ExpiredError)
 		default:
 			f.fail("%s: %s", n.Node, n.API.ExpiredError)

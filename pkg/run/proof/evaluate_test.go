@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/host/apiserver"
 )
 
@@ -142,7 +143,7 @@ func TestEvaluate(t *testing.T) {
 		}, failed: "Members"},
 		"two leaders":       {change: func(f []Facts) { f[2].Etcd.Leader = "a3" }, failed: "Leader"},
 		"no leader":         {change: func(f []Facts) { f[2].Etcd.Leader = "" }, failed: "Leader", says: "cp3 has no leader"},
-		"etcd is down":      {change: func(f []Facts) { f[2].Etcd, f[2].Hashes = Etcd{Error: "refused"}, nil }, failed: "Leader", unknown: "Members HashKV Alarms Revision Compacted", says: "cp3: refused"},
+		"etcd is down":      {change: func(f []Facts) { f[2].Etcd, f[2].Hashes = Etcd{Error: "refused", Reason: reason.NoAnswer}, nil }, failed: "Leader", unknown: "Members HashKV Alarms Revision Compacted", says: "cp3: refused"},
 		"other data":        {change: func(f []Facts) { f[2].Hashes[0].Hash++ }, failed: "HashKV", says: "cp3 has 0000abce"},
 		"compacted between": {change: func(f []Facts) { f[2].Hashes[0].CompactRevision++ }, unknown: "HashKV"},
 		"no hash":           {change: func(f []Facts) { f[2].Hashes[0].Error = "required revision has been compacted" }, unknown: "HashKV"},
@@ -155,6 +156,7 @@ func TestEvaluate(t *testing.T) {
 		}, failed: "Nodes", says: "cp3 is not registered as a node"},
 		"older data, and clients that see it": {change: func(f []Facts) {
 			f[0].Etcd.Revision, f[0].API.Expired, f[0].API.ExpiredError = 1_899, false, "revision is not compacted: it is still there"
+			f[0].API.ExpiredReason = reason.NotCompacted
 		}, failed: "Revision Compacted", says: "it is still there find out which data etcd uses"},
 		"a low revision": {change: func(f []Facts) { f[0].Etcd.Revision = 1_899 }, failed: "Revision"},
 		"no bump": {change: func(f []Facts) {
@@ -166,11 +168,12 @@ func TestEvaluate(t *testing.T) {
 		"etcd is not compacted":    {change: func(f []Facts) { f[1].Etcd.Compacted = false }, failed: "Compacted"},
 		"an old watch stays open": {change: func(f []Facts) {
 			f[1].API.Expired, f[1].API.ExpiredError = false, "revision is not compacted: a watch stays open"
+			f[1].API.ExpiredReason = reason.NotCompacted
 		}, failed: "Compacted"},
-		"an API server is down": {change: func(f []Facts) { f[1].API = API{Error: "connection refused"} }, failed: "APIServers"},
+		"an API server is down": {change: func(f []Facts) { f[1].API = API{Error: "connection refused", Reason: reason.NoAnswer} }, failed: "APIServers"},
 		"no API server": {change: func(f []Facts) {
 			for i := range f {
-				f[i].API = API{Error: "connection refused"}
+				f[i].API = API{Error: "connection refused", Reason: reason.NoAnswer}
 			}
 		}, failed: "APIServers", unknown: "Controllers Nodes DataDir Leftovers"},
 		"a lease without a holder": {change: func(f []Facts) { f[0].API.Controllers[0].Renewed = noon.Add(-2 * time.Minute) }, failed: "Controllers"},

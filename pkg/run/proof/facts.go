@@ -17,7 +17,7 @@ type Facts struct {
 	Time  time.Time `json:"time"`            // according to its clock
 	Error string    `json:"error,omitempty"` // why there are no facts
 
-	Role *layout.Role `json:"role,omitempty"` // which parts of a control plane the node runs; nil in facts of older versions: both
+	Role *layout.Role `json:"role,omitempty"` // which parts of a control plane the node runs
 
 	Etcd    Etcd     `json:"etcd"`
 	Hashes  []Hash   `json:"hashes"` // of this member, or of all members if only this node was asked
@@ -32,9 +32,9 @@ type Facts struct {
 	Open    []string `json:"open"`             // runs that are not finished
 
 	KubeNode    string       `json:"kubeNode,omitempty"`    // name of its Node in Kubernetes; absent if it is not known
-	Controllers []controller `json:"controllers,omitempty"` // absent without an API server, and in facts of older versions
+	Controllers []controller `json:"controllers,omitempty"` // absent without an API server
 
-	Setup *nodesetup.Setup `json:"setup,omitempty"` // for the commands in hints; absent without an API server, and in facts of older versions
+	Setup *nodesetup.Setup `json:"setup,omitempty"` // for the commands in hints; absent without an API server
 
 	ForceNewCluster bool `json:"forceNewCluster,omitempty"` // the settings of etcd have --force-new-cluster
 }

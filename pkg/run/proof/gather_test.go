@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
@@ -119,7 +120,7 @@ func TestRestoredSince(t *testing.T) {
 	}{
 		"the restored cluster": {Etcd{ClusterID: "c1", Revision: 2000}, false},
 		"the old data":         {Etcd{ClusterID: "c0", Revision: 900}, false},
-		"no answer":            {Etcd{Error: "refused"}, false},
+		"no answer":            {Etcd{Error: "refused", Reason: reason.NoAnswer}, false},
 		"a restore by hand":    {Etcd{ClusterID: "c2", Revision: 2000}, true},
 	} {
 		f := Facts{Etcd: c.etcd, Run: &Run{State: "complete", ClusterID: "c1", Revision: 1000}}

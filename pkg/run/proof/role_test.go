@@ -80,12 +80,12 @@ func TestRolesFaults(t *testing.T) {
 		change func(etcds, servers []Facts)
 		failed string
 	}{
-		"an API server is down":          {func(_, servers []Facts) { servers[1].API = API{Error: "connection refused"} }, "APIServers"},
+		"an API server is down":          {func(_, servers []Facts) { servers[1].API = API{Error: "connection refused", Reason: reason.NoAnswer} }, "APIServers"},
 		"a host without etcd is no node": {func(_, servers []Facts) { servers[0].API.Nodes = servers[0].API.Nodes[:1] }, "Nodes"},
 		"a member has an alarm":          {func(etcds, _ []Facts) { etcds[2].Etcd.Alarms = []string{"NOSPACE"} }, "Alarms"},
 		"an API server has lost etcd": {func(_, servers []Facts) {
-			servers[0].Etcd = Etcd{Error: "connection refused"}
-			servers[0].API = API{Error: apiserver.ErrNotReady.Error()}
+			servers[0].Etcd = Etcd{Error: "connection refused", Reason: reason.NoAnswer}
+			servers[0].API = API{Error: apiserver.ErrNotReady.Error(), Reason: reason.APINotReady}
 		}, "APIServers"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 )
 
@@ -17,7 +18,7 @@ func OnOwnHosts(in *topology.Input, size int, units bool) {
 	client.Manifests.Components = client.Manifests.Components[1:]
 	client.Etcd = topology.Etcd{Error: "no etcd runs here: the API server uses etcd on other hosts"}
 	client.Data = topology.Data{Path: "/var/lib/etcd", Error: "/var/lib/etcd: no such file or directory", Missing: true, Assumed: true}
-	client.Health, client.System = topology.Health{Error: "unreachable: connection refused"}, ""
+	client.Health, client.System = topology.Health{Error: "unreachable: connection refused", Reason: reason.NoAnswer}, ""
 	client.Certificates[0].Name = "apiserver-etcd-client"
 	client.APIServer.EtcdServers = nil
 	for i := range size {
@@ -67,7 +68,7 @@ func etcdOnly(r *topology.Report, unit bool) {
 	}
 	r.Etcd.Unit, r.Etcd.Client = "etcd.service", map[string]string{"cacert": "/etc/ssl/etcd/ssl/ca.pem"}
 	r.Manifests.Components = nil
-	r.Kubelet = topology.Kubelet{Error: "no kubelet runs", ConfigError: "no such file or directory"}
+	r.Kubelet = topology.Kubelet{Error: "no kubelet runs", Reason: reason.NoKubelet, ConfigError: "no such file or directory"}
 	r.Runtime.Error = "the container runtime does not answer"
 	r.Certificates = slices.Clone(r.Certificates)
 	for i := range r.Certificates {

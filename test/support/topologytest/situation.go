@@ -15,6 +15,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/etcd-restore/etcd-restore/pkg/backup/inventory"
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
@@ -320,7 +321,7 @@ func toOne() map[string]func(*topology.Input, int) {
 			r.Etcd.Error, r.Kubelet.ConfigError = "no manifest of etcd", "no such file or directory"
 		}),
 		"blank": report(func(r *topology.Report) { // etcd has found no data, and waits for the other members
-			r.Health, r.System = topology.Health{Error: "deadline exceeded"}, ""
+			r.Health, r.System = topology.Health{Error: "deadline exceeded", Reason: reason.NoAnswer}, ""
 			r.Data.Revision, r.Data.HighestRevision, r.Data.ConsistentIndex = 1, 1, 3
 		}),
 		"blank alone": report(func(r *topology.Report) { // kubeadm's first member has found no data, and has ended
@@ -345,8 +346,10 @@ func toOne() map[string]func(*topology.Input, int) {
 			r.Health, r.System = topology.Health{Error: "certificate: remote error: tls: unknown certificate authority", OtherCA: true}, ""
 		}),
 		"leaderless": report(Leaderless),
-		"hangs":      report(func(r *topology.Report) { r.Health = topology.Health{Error: "deadline exceeded"} }),
-		"full":       report(func(r *topology.Report) { r.Health.Alarms, r.Health.DBInUse = []string{"NOSPACE"}, 4e6 }),
+		"hangs": report(func(r *topology.Report) {
+			r.Health = topology.Health{Error: "deadline exceeded", Reason: reason.NoAnswer}
+		}),
+		"full": report(func(r *topology.Report) { r.Health.Alarms, r.Health.DBInUse = []string{"NOSPACE"}, 4e6 }),
 		"differs": func(in *topology.Input, i int) { // every member reports all alarms
 			id, _ := strconv.ParseUint(in.Answers[i].Report.Data.MemberID, 16, 64)
 			for _, a := range in.Answers {
@@ -450,7 +453,7 @@ func toOne() map[string]func(*topology.Input, int) {
 		"with stale files":  report(func(r *topology.Report) { r.Data.StaleFiles = []string{"/var/lib/etcd0/nightly.db"} }),
 		"without a barrier": report(func(r *topology.Report) { r.Data.NoBarrier = []string{"/var/lib/etcd0"} }),
 		"with two manifests": report(func(r *topology.Report) {
-			r.Etcd = topology.Etcd{Error: "more than one manifest: etcd.yaml and etcd.yaml.bak run etcd"}
+			r.Etcd = topology.Etcd{Error: "more than one manifest: etcd.yaml and etcd.yaml.bak run etcd", Reason: reason.SeveralManifests}
 			r.Manifests.Stray = []topology.Stray{{File: "etcd.yaml.bak", Problem: "duplicate", Detail: "it is the same pod as etcd.yaml", Other: "etcd.yaml"}}
 		}),
 		"in no volume": report(func(r *topology.Report) { // only --data-dir was changed, so the data is inside the container

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
 )
@@ -73,7 +74,7 @@ func report(i int, members []topology.Member) *topology.Report {
 
 // Stopped changes a report to that of a killed member, with the end of its log.
 func Stopped(r *topology.Report, term, index uint64) {
-	r.Health, r.System = topology.Health{Error: "https://127.0.0.1:2379: unreachable: connection refused"}, ""
+	r.Health, r.System = topology.Health{Error: "https://127.0.0.1:2379: unreachable: connection refused", Reason: reason.NoAnswer}, ""
 	r.Data.InUse = false
 	r.Data.HighestRevision = 48211
 	r.Data.Log = &topology.Log{LastTerm: term, LastIndex: index, Commit: index}
@@ -128,12 +129,14 @@ func LeftOut(told *topology.Input, i int) {
 }
 
 // NoKubelet changes a report to that of a node whose kubelet was stopped.
-func NoKubelet(r *topology.Report) { r.Kubelet = topology.Kubelet{Error: "no kubelet runs"} }
+func NoKubelet(r *topology.Report) {
+	r.Kubelet = topology.Kubelet{Error: "no kubelet runs", Reason: reason.NoKubelet}
+}
 
 // External changes a report to that of a node without etcd, whose API server uses another etcd.
 func External(r *topology.Report, urls ...string) {
 	r.Etcd = topology.Etcd{Error: "no manifest of etcd"}
-	r.Health = topology.Health{Error: "refused"}
+	r.Health = topology.Health{Error: "refused", Reason: reason.NoAnswer}
 	r.Data = topology.Data{Error: "/var/lib/etcd: no such file or directory", Assumed: true}
 	r.APIServer.EtcdServers = urls
 	if len(urls) > 0 {

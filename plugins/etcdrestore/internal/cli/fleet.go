@@ -61,7 +61,7 @@ func Open(ctx context.Context, o *ClusterOptions) (*fleet.Fleet, error) {
 // In that case, Nodes.Why is set. An invalid kubeconfig is an error.
 func OpenAny(ctx context.Context, o *ClusterOptions) (*fleet.Fleet, error) {
 	f, err := Open(ctx, o)
-	wrongProgram := errors.Is(err, transport.ErrProgram) && !errors.Is(err, fleet.ErrNotConnected)
+	wrongProgram := errors.Is(err, transport.ErrProtocol) || errors.Is(err, transport.ErrProgram) && !errors.Is(err, fleet.ErrNotConnected)
 	userError := wrongProgram || localMistake([]error{err}) != nil || errors.Is(err, ErrKubeconfig)
 	if err == nil || ctx.Err() != nil || userError || o.StatefulSet.Target != "" {
 		return f, err

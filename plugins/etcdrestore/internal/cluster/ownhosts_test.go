@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/save"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
@@ -108,7 +109,7 @@ func TestNodesWithoutEtcd(t *testing.T) {
 	expired := topologytest.Noon.AddDate(0, 0, -1)
 	client := topology.Certificate{
 		Name: "apiserver-etcd-client", File: "/etc/kubernetes/pki/apiserver-etcd-client.crt", State: "bad", Error: "expired", Expires: &expired,
-		Renew: "kubeadm certs renew apiserver-etcd-client", RenewNote: "on the host of etcd, and copy it",
+		Renew: "kubeadm certs renew apiserver-etcd-client", RenewNote: "on the host of etcd, and copy it", RenewReason: reason.RenewOnEtcdHost,
 	}
 	server := topology.Certificate{Name: "apiserver", File: "/etc/kubernetes/pki/apiserver.crt", State: "bad", Error: "expired", Expires: &expired, Renew: "kubeadm certs renew apiserver"}
 	const on = "ssh 10.0.0.50 "
@@ -249,7 +250,7 @@ func TestAPIServerCannotReachItsEtcd(t *testing.T) {
 	in.KubernetesErr = syscall.ECONNREFUSED
 	client := in.Answers[len(in.Answers)-1].Report
 	client.APIServer.EtcdServers = []string{"https://10.0.0.131:2379"}
-	client.Health = topology.Health{Error: "https://10.0.0.131:2379: unreachable: connection refused"}
+	client.Health = topology.Health{Error: "https://10.0.0.131:2379: unreachable: connection refused", Reason: reason.NoAnswer}
 
 	plane, o := advise(t, in, topology.Choice{})
 	steps := strings.Join(o.Commands(plane), "\n")
