@@ -49,12 +49,12 @@ type Target struct {
 	ReadKey     string    `json:"readKey,omitempty"`     // path of the private key, if it is still on the node
 }
 
-// Node returns the path for this program of a path on the node.
-type Node func(path string) string
+// LocalPath returns where this program finds a path of the node.
+type LocalPath func(path string) string
 
 // Find returns the targets of the node's cron job and, if it is a directory, of its archiver. archiverURL may be "".
 // A file system that does not answer before ctx ends is an Error of its target.
-func (n Node) Find(ctx context.Context, archiverURL string) (all []Target) {
+func (n LocalPath) Find(ctx context.Context, archiverURL string) (all []Target) {
 	if dir := directoryOf(archiverURL); dir != "" {
 		all = append(all, n.inspect(ctx, Target{By: ByArchiver, URL: archiverURL}, dir))
 	}
@@ -82,7 +82,7 @@ func directoryOf(url string) string {
 }
 
 // cronJob reads the files of the job.
-func (n Node) cronJob() (job Target, exists bool) {
+func (n LocalPath) cronJob() (job Target, exists bool) {
 	crontab, err := n.read(Crontab)
 	scheduled := startsScript(crontab)
 	isKnown := err == nil || errors.Is(err, fs.ErrNotExist)
@@ -122,7 +122,7 @@ func startsScript(crontab string) bool {
 const maxScript = 1 << 20
 
 // read returns the text of a small regular file.
-func (n Node) read(name string) (string, error) {
+func (n LocalPath) read(name string) (string, error) {
 	info, err := n.stat(name)
 	if err != nil {
 		return "", err
@@ -141,7 +141,7 @@ func (n Node) read(name string) (string, error) {
 }
 
 // stat does not return fs.ErrNotExist for a path that a confined helper pod cannot see.
-func (n Node) stat(name string) (fs.FileInfo, error) {
+func (n LocalPath) stat(name string) (fs.FileInfo, error) {
 	info, err := os.Stat(n(name))
 	switch {
 	case !errors.Is(err, fs.ErrNotExist):
@@ -153,7 +153,7 @@ func (n Node) stat(name string) (fs.FileInfo, error) {
 }
 
 // checkDirectory returns an error unless the node has a directory.
-func (n Node) checkDirectory(dir string) error {
+func (n LocalPath) checkDirectory(dir string) error {
 	info, err := n.stat(dir)
 	if err != nil {
 		return err
@@ -165,7 +165,7 @@ func (n Node) checkDirectory(dir string) error {
 }
 
 // inspect returns t with the facts about its directory. It does not wait for a network file system that hangs.
-func (n Node) inspect(ctx context.Context, t Target, dir string) Target {
+func (n LocalPath) inspect(ctx context.Context, t Target, dir string) Target {
 	done := make(chan Target, 1)
 	go func(t Target) {
 		if err := n.describe(ctx, &t, dir); err != nil {
@@ -183,7 +183,7 @@ func (n Node) inspect(ctx context.Context, t Target, dir string) Target {
 }
 
 // describe sets the facts about the directory of t. They are in the names of its files, so it needs no key.
-func (n Node) describe(ctx context.Context, t *Target, dir string) error {
+func (n LocalPath) describe(ctx context.Context, t *Target, dir string) error {
 	if err := n.checkDirectory(dir); err != nil {
 		return err
 	}

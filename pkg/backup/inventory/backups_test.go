@@ -114,7 +114,7 @@ func TestFind(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			root := t.TempDir()
-			node := Node(func(path string) string { return filepath.Join(root, path) })
+			node := LocalPath(func(path string) string { return filepath.Join(root, path) })
 			for path, text := range tc.files {
 				kit.Must(t, os.MkdirAll(filepath.Dir(node(path)), 0o700))
 				kit.Must(t, os.WriteFile(node(path), []byte(text), 0o600))

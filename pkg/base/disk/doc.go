@@ -5,7 +5,7 @@
 // mounts*.go finds file systems that are configured for directories of a node, but not mounted.
 //
 // A directory whose disk is not mounted looks like a directory whose files were deleted. To distinguish
-// them, this package reads the configuration that mounts the disk: /etc/fstab, the mount units of systemd,
+// them, CheckMounts reads the configuration that mounts the disk: /etc/fstab, the mount units of systemd,
 // and the properties of ZFS.
 //
 //	for _, m := range MissingMounts(ctx, "", "/var/lib/etcd") {
@@ -17,7 +17,7 @@
 //
 // symlinks.go follows symbolic links as a host would, for a program that sees the host's files below another root.
 //
-// view.go reports how much of its node this process sees.
+// nodeview.go reports how much of its node this process sees.
 //
 // In a helper pod or the pod of a job, the program usually changes its root directory to the node's, and then sees the same
 // files as over ssh. If the cluster forbids that, the pod is confined: it only has the directories that it mounts.

@@ -177,7 +177,7 @@ func (l *inspector) backupTargets(ctx context.Context) []inventory.Target {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout)
 	defer cancel()
 	a := l.facts.Archiver
-	return inventory.Node(l.node.Path).Find(ctx, cmp.Or(a.Status.URL, a.Last))
+	return inventory.LocalPath(l.node.Path).Find(ctx, cmp.Or(a.Status.URL, a.Last))
 }
 
 // lastArchive returns the URL of the last used archive, which archivers store in their spool directories.

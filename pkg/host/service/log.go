@@ -19,7 +19,7 @@ func LastError(lines []string) string {
 			last = why
 		}
 	}
-	return shorten(last)
+	return cutLine(last)
 }
 
 // LogEnd returns the last line of a log, or "" if it is empty. The last error is added if it is in an earlier line. It
@@ -33,18 +33,18 @@ func LogEnd(lines []string) string {
 	why := LastError(lines)
 	switch {
 	case why == "":
-		return shorten(last)
+		return cutLine(last)
 	case fatal(last) != "" || ending.MatchString(why):
 		return why
 	default:
-		return why + " … " + shorten(last)
+		return why + " … " + cutLine(last)
 	}
 }
 
 // ShortenError returns a message of another program on one line, with the length of an error from a log.
 func ShortenError(message string) string { return AbridgeError(message, longest) }
 
-func shorten(line string) string {
+func cutLine(line string) string {
 	if text := []rune(line); len(text) > longest {
 		return string(text[:longest]) + "…"
 	}

@@ -16,14 +16,14 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 )
 
-// Node is the file system of a node.
-type Node interface {
+// FileSystem is the file system of a node.
+type FileSystem interface {
 	Path(path string) string // where a path of the node is for this program
 	ReadFile(name string) ([]byte, error)
 }
 
 // isOwn reports whether the node is the machine on which this program runs.
-func isOwn(node Node) bool { return node.Path("/") == "/" }
+func isOwn(node FileSystem) bool { return node.Path("/") == "/" }
 
 // Unit is a service that runs a program of the control plane.
 type Unit struct {
@@ -40,7 +40,7 @@ type Unit struct {
 }
 
 // FindUnits returns the units that run a program, etcd.service before etcd-events.service.
-func FindUnits(ctx context.Context, node Node, program string) (units []Unit) {
+func FindUnits(ctx context.Context, node FileSystem, program string) (units []Unit) {
 	used := uses(node)
 	for _, name := range names(node, program, used) {
 		if u, runs := NamedUnit(ctx, node, program, name); runs {
@@ -53,7 +53,7 @@ func FindUnits(ctx context.Context, node Node, program string) (units []Unit) {
 
 // NamedUnit returns the unit with a name, without its Use, and reports whether it runs the program. Unlike FindUnits, it also
 // returns an instance of a template that is neither enabled nor running.
-func NamedUnit(ctx context.Context, node Node, program, name string) (u Unit, runs bool) {
+func NamedUnit(ctx context.Context, node FileSystem, program, name string) (u Unit, runs bool) {
 	s := read(ctx, node, name)
 	env := s.environment()
 	command := unwrap(node, program, s.command(env), env)
@@ -95,7 +95,7 @@ func folders() []string {
 }
 
 // names returns the services whose names contain the name of a program, the shortest name first.
-func names(node Node, program string, used map[string]Use) (all []string) {
+func names(node FileSystem, program string, used map[string]Use) (all []string) {
 	for _, folder := range folders() {
 		all = append(all, matching(node, folder, "*"+program+"*.service")...)
 	}
@@ -191,18 +191,18 @@ func (s *service) image(ctx context.Context, program string) string {
 }
 
 // PodOfProcess returns a pod whose etcd has the same flags and environment as a process on the node.
-func PodOfProcess(node Node, flags []string, env map[string]string, dir string) (*staticpod.Manifest, error) {
+func PodOfProcess(node FileSystem, flags []string, env map[string]string, dir string) (*staticpod.Manifest, error) {
 	return etcd(node, flags, env, dir)
 }
 
 // PodOfConfig returns a pod whose etcd has the same configuration as one with this configuration file.
-func PodOfConfig(node Node, file string) (*staticpod.Manifest, error) {
+func PodOfConfig(node FileSystem, file string) (*staticpod.Manifest, error) {
 	return etcd(node, []string{"--config-file=" + file}, nil, "/")
 }
 
 // etcd returns a pod whose etcd has these flags and this environment, or the settings of the configuration file that
 // they name.
-func etcd(node Node, flags []string, env map[string]string, dir string) (*staticpod.Manifest, error) {
+func etcd(node FileSystem, flags []string, env map[string]string, dir string) (*staticpod.Manifest, error) {
 	m := pod("etcd", flags, env, dir)
 	given, err := m.Pod.Containers[0].ProgramFlags("etcd")
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 // configured returns the flags that mean the same as a configuration file of etcd.
-func configured(node Node, name string) (flags []string, err error) {
+func configured(node FileSystem, name string) (flags []string, err error) {
 	text, err := node.ReadFile(node.Path(name))
 	if err != nil {
 		return nil, fmt.Errorf("configuration of etcd: %w", err)

@@ -21,7 +21,7 @@ import (
 
 // service is the section [Service] of a unit.
 type service struct {
-	node     Node
+	node     FileSystem
 	name     string
 	read     []string            // paths on the node of the unit and its drop-ins
 	settings map[string][]string // the values of each setting
@@ -30,7 +30,7 @@ type service struct {
 }
 
 // read reads a unit and its drop-ins.
-func read(ctx context.Context, node Node, name string) *service {
+func read(ctx context.Context, node FileSystem, name string) *service {
 	s := &service{node: node, name: name, settings: map[string][]string{}, lost: map[string]error{}}
 	for i, file := range unitFiles(ctx, node, name) {
 		s.read = append(s.read, path.Join("/", strings.TrimPrefix(file, node.Path("/"))))
@@ -140,7 +140,7 @@ func (s *service) split(line string) (prefix string, all []string, err error) {
 }
 
 // unitFiles returns the file of a unit and its drop-ins, in the order in which systemd reads them.
-func unitFiles(ctx context.Context, node Node, name string) (files []string) {
+func unitFiles(ctx context.Context, node FileSystem, name string) (files []string) {
 	if _, err := os.Stat(node.Path("/run/systemd/system")); err == nil && isOwn(node) {
 		output, _ := exec.CommandContext(ctx, "systemctl", "show", "--property=FragmentPath,DropInPaths", "--", name).Output()
 		for line := range strings.Lines(string(output)) { // FragmentPath comes first

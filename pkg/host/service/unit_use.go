@@ -24,7 +24,7 @@ const (
 
 // uses returns the services that are not only installed. It reads files, so it also works without root, and on the
 // disk of another machine.
-func uses(node Node) map[string]Use {
+func uses(node FileSystem) map[string]Use {
 	used := map[string]Use{}
 	for _, folder := range folders() {
 		for _, links := range []string{"*.wants", "*.requires", "*.upholds"} {
@@ -48,7 +48,7 @@ func uses(node Node) map[string]Use {
 }
 
 // matching returns the base names of the files below a directory that match a pattern.
-func matching(node Node, dir, pattern string) (names []string) {
+func matching(node FileSystem, dir, pattern string) (names []string) {
 	files, _ := filepath.Glob(node.Path(path.Join(dir, pattern))) // Glob only fails for an invalid pattern
 	for _, file := range files {
 		names = append(names, filepath.Base(file))

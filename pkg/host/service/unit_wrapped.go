@@ -23,7 +23,7 @@ func shells() []string { return []string{"sh", "bash", "dash", "ash", "ksh", "zs
 // unwrap removes shells and wrappers from the beginning of a command line, up to the program that they start in the
 // end, and adds the variables that they set to env. If that program is not known, such as with a container or a
 // script, it returns the command line unchanged.
-func unwrap(node Node, program string, command []string, env map[string]string) []string {
+func unwrap(node FileSystem, program string, command []string, env map[string]string) []string {
 	inner := command
 	set := maps.Clone(env)
 	for range 8 { // wrappers
@@ -66,7 +66,7 @@ func afterOptions(program string, words []string, env map[string]string) []strin
 // inShell returns the command that a shell executes with -c. It returns nil if there are several commands, or if the
 // arguments are only known after executing something, such as $(hostname). Variables that are set to such a value are
 // left out, but for one of etcd's it returns nil.
-func inShell(node Node, words []string, env map[string]string) []string {
+func inShell(node FileSystem, words []string, env map[string]string) []string {
 	defer func() { _ = recover() }() // the module panics at expansions that it does not support, such as <(cat FILE)
 
 	at := slices.IndexFunc(words, func(w string) bool {

@@ -4,7 +4,7 @@
 // database, before the API server has to.
 //
 // Each value begins with the name of its encryption key, unencrypted. Usually only a few keys are in use.
-// The package counts the values by resource and key in one pass, and decrypts each of them.
+// CheckEncryption counts the values by resource and key in one pass, and decrypts each of them.
 //
 // machines*.go lists the control-plane machines that a snapshot of a Kubernetes cluster contains.
 //
@@ -17,5 +17,5 @@
 //
 // time.go dates a snapshot, in the same way on a workstation and on a node.
 //
-// absent.go finds the workers that were absent before a restore, so that the restore cannot be the cause.
+// absent_nodes.go finds the workers that were absent before a restore, so that the restore cannot be the cause.
 package contents

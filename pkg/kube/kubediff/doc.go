@@ -10,7 +10,7 @@
 //
 // The side with the snapshot divides its keys into ranges, and sends a checksum of the keys and values in each range. The side
 // with etcd answers with the keys of the ranges that differ, and a checksum for each. Where the content of a changed object decides about noise or
-// warnings, it adds a Essence. Any other object counts as changed if it has another checksum.
+// warnings, it adds an Essence. Any other object counts as changed if it has another checksum.
 // Revisions would not show that, because they repeat after a restore without a revision bump.
 //
 // nested.go helps to walk through decoded JSON in time and memory that are proportional to its size. An API server

@@ -20,7 +20,7 @@
 // secretcopy.go finds the annotations of a Secret that contain its data.
 //
 // kubectl apply, kapp, Rancher and other tools store a copy of an object in an annotation, as JSON or YAML, and some
-// compress it. The package knows none of their names: it decodes each annotation, and searches it for the values.
+// compress it. AnnotationsWithSecretData knows none of their names: it decodes each annotation, and searches it for the values.
 //
 // derived.go recognizes the objects that a cluster creates again without a loss.
 package kubeobject

@@ -84,7 +84,7 @@ const podStartTimeout = 45 * time.Second
 // Leave starts a job as a static pod: it writes the manifest text to the kubelet's
 // directory, and returns when the job runs or has ended. If a job with this name exists,
 // Leave does not change its manifest.
-func (p Place) Leave(ctx context.Context, name string, text []byte) error {
+func (p PodDirs) Leave(ctx context.Context, name string, text []byte) error {
 	if err := checkJobName(name); err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func (p Place) Leave(ctx context.Context, name string, text []byte) error {
 }
 
 // add checks a manifest and writes it to the kubelet's directory. The kubelet never sees an incomplete file.
-func (p Place) add(name string, text []byte) error {
+func (p PodDirs) add(name string, text []byte) error {
 	parsed, err := staticpod.Parse(text)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrManifest, err)
@@ -134,7 +134,7 @@ func (p Place) add(name string, text []byte) error {
 // not start the job in time, await returns an error. Then it also removes the manifest if
 // Leave has just added it. An older manifest stays: it belongs to an interrupted job, which
 // continues when the kubelet starts it.
-func (p Place) await(ctx context.Context, name string, added bool) error {
+func (p PodDirs) await(ctx context.Context, name string, added bool) error {
 	limited, cancel := context.WithTimeout(ctx, podStartTimeout)
 	defer cancel()
 	tick := time.NewTicker(100 * time.Millisecond)
@@ -173,7 +173,7 @@ func (p Place) await(ctx context.Context, name string, added bool) error {
 // Run runs a job in the agent's pod. When the job has ended, with any exit code, Run removes
 // the manifest, so that the kubelet does not start the job again. If ctx ends, the kubelet
 // is stopping the pod. Then the manifest stays, and the kubelet will start the job again.
-func (p Place) Run(ctx context.Context, name string, args []string, job func(ctx context.Context, log io.Writer) (code int)) error {
+func (p PodDirs) Run(ctx context.Context, name string, args []string, job func(ctx context.Context, log io.Writer) (code int)) error {
 	stay, err := EnterJob(p.Logs, name, "")
 	if err != nil {
 		return err
@@ -195,7 +195,7 @@ func (p Place) Run(ctx context.Context, name string, args []string, job func(ctx
 // Sweep removes the manifests of jobs that are not running, and returns the names of
 // these jobs. The caller must make sure that no unfinished run needs them. Sweep also
 // removes temporary files of manifests that were not added to the kubelet's directory.
-func (p Place) Sweep() ([]string, error) {
+func (p PodDirs) Sweep() ([]string, error) {
 	names, err := p.Jobs()
 	if err != nil {
 		return nil, err

@@ -20,10 +20,10 @@ import (
 const manifest = `{"apiVersion":"v1","kind":"Pod","metadata":{"namespace":"kube-system","name":"etcd-restore-a-1",
 "labels":{"app.kubernetes.io/name":"etcd-restore","app.kubernetes.io/instance":"a"}},"spec":{"containers":[{"name":"etcd-restore","image":"i"}]}}`
 
-func place(t *testing.T) agent.Place {
+func place(t *testing.T) agent.PodDirs {
 	t.Helper()
 	dir := t.TempDir()
-	p := agent.Place{Manifests: filepath.Join(dir, "manifests"), Logs: filepath.Join(dir, "state", "log")}
+	p := agent.PodDirs{Manifests: filepath.Join(dir, "manifests"), Logs: filepath.Join(dir, "state", "log")}
 	kit.Must(t, os.Mkdir(p.Manifests, 0o700))
 	return p
 }
@@ -141,7 +141,7 @@ func TestInstallProgram(t *testing.T) {
 	}
 }
 
-func empty(t *testing.T, p agent.Place) {
+func empty(t *testing.T, p agent.PodDirs) {
 	t.Helper()
 	if left := names(t, p.Manifests); len(left) != 0 {
 		t.Errorf("files are left in the kubelet's directory: %v", left)

@@ -115,7 +115,7 @@ func (p Program) Set() (*nodeprogram.Set, error) {
 func (p Program) Path() string { return path.Join(Programs, p.SHA256, nodeprogram.Name) }
 
 // Detach implements Leave for transports that can start processes on the host. It runs the
-// command "node leave", see package detached.
+// command "node leave", see package agent.
 func Detach(ctx context.Context, n Node, j Job) error {
 	return n.Run(ctx, Command{Args: append([]string{"node", "leave", "--name", j.Name, "--"}, j.Args...), Once: OnceOf(ctx)})
 }

@@ -25,14 +25,16 @@ type Once struct {
 // NewOnce returns a request with a new ID.
 func NewOnce() Once { return Once{ID: rand.Text()} }
 
-type key struct{}
+type onceKey struct{}
 
 // WithOnce returns a context for the attempts of a request.
-func WithOnce(ctx context.Context, r Once) context.Context { return context.WithValue(ctx, key{}, r) }
+func WithOnce(ctx context.Context, r Once) context.Context {
+	return context.WithValue(ctx, onceKey{}, r)
+}
 
 // OnceOf returns the request in a context, or the zero value.
 func OnceOf(ctx context.Context) Once {
-	r, _ := ctx.Value(key{}).(Once)
+	r, _ := ctx.Value(onceKey{}).(Once)
 	return r
 }
 

@@ -16,5 +16,5 @@
 // other data. So only the revisions of one history show which copy is newer.
 //
 // A restore with etcd's default token keeps the IDs of the cluster and its members. So equal IDs prove nothing, and the
-// package also searches for facts that one history cannot have. It does not read the keys.
+// comparison also searches for facts that one history cannot have. It does not read the keys.
 package evidence

@@ -7,5 +7,5 @@
 // need not decompress it again. It keeps only one, because a command may read many large files.
 //
 // sums.go passes the SHA-256 of a snapshot from the step that has computed it to later steps, because one hash takes
-// seconds. With a context that does not come from this package, each step computes its own. Staging always does.
+// seconds. With a context that does not come from WithSumNotes, each step computes its own. Staging always does.
 package wrapping

@@ -82,7 +82,7 @@ func Run(cmd *cobra.Command, o Options) error {
 func Execute(ctx context.Context, root *cobra.Command) error {
 	rejectEmpty(root)
 	cmd, err := root.ExecuteContextC(ctx)
-	sweepLeftovers(cmd)
+	sweepAfter(cmd)
 	if err == nil {
 		return nil
 	}

@@ -12,9 +12,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
-// sweepLeftovers removes or names the temporary files of killed commands in the places of cmd. Call it after cmd, which
+// sweepAfter removes or names the temporary files of killed commands in the places of cmd. Call it after cmd, which
 // removes the leftovers of its own output.
-func sweepLeftovers(cmd *cobra.Command) {
+func sweepAfter(cmd *cobra.Command) {
 	if cmd.Name() == cobra.ShellCompRequestCmd { // a warning would disturb the user's typing
 		return
 	}

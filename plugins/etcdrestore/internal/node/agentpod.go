@@ -96,6 +96,6 @@ func newCmdAgentSweep(n *NodeOptions) *cobra.Command {
 }
 
 // agents returns the directories for static pods of jobs on this node.
-func (o *NodeOptions) agents() agent.Place {
-	return agent.Place{Manifests: o.Node().ManifestFolder(), Logs: o.logs()}
+func (o *NodeOptions) agents() agent.PodDirs {
+	return agent.PodDirs{Manifests: o.Node().ManifestFolder(), Logs: o.logs()}
 }

@@ -19,10 +19,10 @@ var (
 	ErrNotStarted = errors.New("the agent does not start")
 )
 
-// Place contains the node's directories with the files of the agents.
-type Place struct {
+// PodDirs contains the node's directories with the files of the agents.
+type PodDirs struct {
 	Manifests string // the kubelet's directory of static pods
-	Logs      string // logs and locks of the jobs, see pkg/link/agent
+	Logs      string // logs and locks of the jobs
 	FS        durable.FS
 }
 
@@ -39,31 +39,31 @@ func checkJobName(name string) error {
 }
 
 // manifest returns the path of a job's manifest.
-func (p Place) manifest(name string) string {
+func (p PodDirs) manifest(name string) string {
 	return filepath.Join(p.Manifests, prefix+name+".yaml")
 }
 
 // temporary returns the path to which a manifest is written before it is renamed. It is
 // outside of the kubelet's directory, because the kubelet also reads incomplete files.
-func (p Place) temporary(name string) string {
+func (p PodDirs) temporary(name string) string {
 	return filepath.Join(p.parent(), "."+prefix+name+".coming")
 }
 
 // parent returns the directory above the kubelet's, on the same mount.
-func (p Place) parent() string { return filepath.Dir(disk.ForRename(p.Manifests)) }
+func (p PodDirs) parent() string { return filepath.Dir(disk.ForRename(p.Manifests)) }
 
 // Runs reports whether a job is running, in a pod or otherwise.
-func (p Place) Runs(name string) (bool, error) { return IsJobRunning(p.Logs, name) }
+func (p PodDirs) Runs(name string) (bool, error) { return IsJobRunning(p.Logs, name) }
 
 // Placed reports whether the manifest of a job is in the kubelet's directory, so that the
 // kubelet will start or restart it.
-func (p Place) Placed(name string) bool {
+func (p PodDirs) Placed(name string) bool {
 	_, err := os.Lstat(p.manifest(name))
 	return !errors.Is(err, os.ErrNotExist)
 }
 
 // Jobs returns the names of the jobs whose manifests are in the kubelet's directory.
-func (p Place) Jobs() ([]string, error) {
+func (p PodDirs) Jobs() ([]string, error) {
 	entries, err := os.ReadDir(p.Manifests)
 	if err != nil && !errors.Is(err, os.ErrNotExist) { // a host without a kubelet has no such directory
 		return nil, err
@@ -79,7 +79,7 @@ func (p Place) Jobs() ([]string, error) {
 }
 
 // remove deletes the manifest of a job.
-func (p Place) remove(name string) error {
+func (p PodDirs) remove(name string) error {
 	if err := os.Remove(p.manifest(name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
