@@ -24,9 +24,6 @@ func NewRunner(kind RunnerKind, unit string) Runner {
 	return Runner{StaticPod, ""}
 }
 
-// Kind returns the kind of the runner.
-func (r Runner) Kind() RunnerKind { return r.kind }
-
 // Name returns the name of the runner for messages and commands, such as etcd.service. It returns "" for a static pod.
 func (r Runner) Name() string { return r.name }
 

@@ -169,6 +169,3 @@ func newNodeRun(r nodeapi.Run) NodeRun {
 
 // Finished reports whether the run has ended.
 func (r *NodeRun) Finished() bool { return nodeapi.Run{State: r.State}.Finished() }
-
-// Status is the last known state of a node.
-type Status = nodeapi.RunStatus

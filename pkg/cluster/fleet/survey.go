@@ -16,7 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/statefulset"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
-	"github.com/etcd-restore/etcd-restore/pkg/host/node"
+	"github.com/etcd-restore/etcd-restore/pkg/host/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/contents"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
@@ -381,4 +381,4 @@ func readSnapshot(ctx context.Context, s *topology.Snapshot, info os.FileInfo) (
 }
 
 // Managed reports whether a distribution manages etcd, so that its own command restores snapshots.
-func Managed(plane *topology.ControlPlane) bool { return errors.Is(plane.Check(), node.ErrManaged) }
+func Managed(plane *topology.ControlPlane) bool { return errors.Is(plane.Check(), layout.ErrManaged) }

@@ -14,7 +14,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
@@ -40,14 +39,14 @@ func TestRejoinArguments(t *testing.T) {
 	other := fleettest.Facts("cp2", "a2")
 	other.Etcd.ClusterID = "c2"
 	two := []proof.Facts{fleettest.Facts("cp1", "a1"), other}
-	if _, err := arguments(two); !errors.Is(err, noderejoin.ErrCluster) {
+	if _, err := arguments(two); !errors.Is(err, safety.ErrCluster) {
 		t.Errorf("two clusters: %v", err)
 	}
 	r.ClusterID = "c2"
 	if args, err := arguments(two); err != nil || !slices.Contains(args, "--endpoints=https://10.0.0.2:2379") {
 		t.Errorf("%q, %v", args, err)
 	}
-	if _, err := arguments([]proof.Facts{dead}); !errors.Is(err, noderejoin.ErrCluster) {
+	if _, err := arguments([]proof.Facts{dead}); !errors.Is(err, safety.ErrCluster) {
 		t.Errorf("nobody serves: %v", err)
 	}
 }
@@ -94,7 +93,7 @@ func TestForced(t *testing.T) {
 		plane, err := topology.New(topologytest.Situation(t, 3, "cp3 empty, "+forced+" forced"), topology.Choice{})
 		kit.Must(t, err)
 		_, err = NewPlan(t.Context(), fleettest.New(nodes...), Request{Node: "cp3", ClusterID: "c1", Plane: plane})
-		if !errors.Is(err, safety.ErrForced) || !errors.Is(err, noderejoin.ErrNode) {
+		if !errors.Is(err, safety.ErrForced) || !errors.Is(err, safety.ErrNode) {
 			t.Errorf("%s: got %v", forced, err)
 		}
 	}
@@ -105,7 +104,7 @@ func TestDefaultPeerURL(t *testing.T) {
 	t.Parallel()
 	plane, err := topology.New(topologytest.Situation(t, 3, "cp1 restored by hand, cp2 cp3 empty"), topology.Choice{})
 	kit.Must(t, err)
-	for url, want := range map[string]error{"http://localhost:2380": noderejoin.ErrNode, "https://10.0.0.1:2380": nil} {
+	for url, want := range map[string]error{"http://localhost:2380": safety.ErrNode, "https://10.0.0.1:2380": nil} {
 		facts := proof.Facts{Node: "cp1", Etcd: proof.Etcd{Members: []proof.Member{{ID: "8e9e", Peers: []string{url}}}}}
 		if err := checkPeerURLs(plane, []proof.Facts{facts}); !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", url, err, want)

@@ -188,7 +188,7 @@ func (p *Plan) sendBase(ctx context.Context, f *fleet.Fleet, to transport.Node) 
 
 // ReadStatus reads the status of a snapshot whose hash was already checked.
 func ReadStatus(ctx context.Context, file string) (*snapshot.Status, error) {
-	f, err := snapshot.Open(file)
+	f, err := snapshot.OpenContext(ctx, file)
 	if err != nil {
 		return nil, err
 	}

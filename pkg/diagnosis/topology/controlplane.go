@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -185,18 +184,6 @@ func (c *ControlPlane) names() (names []string) {
 		names = append(names, n.Name)
 	}
 	return names
-}
-
-// InitialCluster returns the members of the restored cluster in the format of etcd's flag
-// --initial-cluster, without the nodes that are left out.
-func (c *ControlPlane) InitialCluster() string {
-	var pairs []string
-	for _, m := range c.newMembers(nil) {
-		for _, u := range m.PeerURLs {
-			pairs = append(pairs, m.name()+"="+u)
-		}
-	}
-	return strings.Join(pairs, ",")
 }
 
 // State is the state of the member on a node.

@@ -2,6 +2,7 @@ package topology
 
 import (
 	"context"
+	"strings"
 
 	"k8s.io/client-go/kubernetes"
 )
@@ -13,4 +14,16 @@ func Ask(ctx context.Context, server string, client kubernetes.Interface) (*Kube
 		k.AskKubelets(ctx, client)
 	}
 	return k, err
+}
+
+// InitialCluster returns the members of the restored cluster in the format of etcd's flag
+// --initial-cluster, without the nodes that are left out.
+func (c *ControlPlane) InitialCluster() string {
+	var pairs []string
+	for _, m := range c.newMembers(nil) {
+		for _, u := range m.PeerURLs {
+			pairs = append(pairs, m.name()+"="+u)
+		}
+	}
+	return strings.Join(pairs, ",")
 }

@@ -531,7 +531,7 @@ func address(m *Member) string {
 	return ""
 }
 
-// Check returns an error if the restore cannot begin: node.ErrManaged, ErrExternal, or ErrDisagree with all
+// Check returns an error if the restore cannot begin: layout.ErrManaged, ErrExternal, or ErrDisagree with all
 // findings that block it.
 func (c *ControlPlane) Check() error {
 	for i := range c.Nodes {

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
+	"github.com/etcd-restore/etcd-restore/pkg/host/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
@@ -92,14 +93,14 @@ type Decided struct {
 	Decision    noderestore.Decision `json:"decision"`
 	Notes       []string             `json:"notes"`
 	Routine     safety.RoutineNotes  `json:"routine,omitzero"`      // the notes that are not warnings
-	NoDowngrade bool                 `json:"noDowngrade,omitempty"` // with an error: it is noderestore.ErrDowngrade
+	NoDowngrade bool                 `json:"noDowngrade,omitempty"` // with an error: it is downgrade.ErrRefused
 }
 
 // Decide makes the decision for a snapshot on the node. It changes nothing.
 func (c Client) Decide(ctx context.Context, b noderestore.Basis) (Decided, error) {
 	d, err := askSnapshot[Decided](ctx, c, SnapshotDecide, DecideRequest{b, wrapping.AssumedSums(ctx, b.Snapshot)})
 	if err != nil && d.NoDowngrade {
-		err = fmt.Errorf("%w%.0w", err, noderestore.ErrDowngrade)
+		err = fmt.Errorf("%w%.0w", err, downgrade.ErrRefused)
 	}
 	return d, err
 }

@@ -1,12 +1,8 @@
 package noderestore
 
-import (
-	"github.com/etcd-restore/etcd-restore/pkg/host/downgrade"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
-)
+import "github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 
 // Errors of other packages.
 var (
-	ErrFinished  = noderun.ErrFinished
-	ErrDowngrade = downgrade.ErrRefused
+	ErrFinished = noderun.ErrFinished
 )
