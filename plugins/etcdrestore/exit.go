@@ -76,7 +76,6 @@ func exitTable() exitcode.Table {
 		{Is: nodeapi.ErrWhich, Code: exitcode.BadUsage},
 		{Is: noderejoin.ErrPlan, Code: exitcode.BadUsage},
 		{Is: noderebuild.ErrPlan, Code: exitcode.BadUsage},
-		{Is: noderun.ErrFinished, Code: exitcode.BadUsage},
 		{Is: output.ErrDeclined, Code: exitcode.Interrupted},
 		{Is: helperpod.ErrCluster, Code: exitcode.Refused},
 		{Is: helperpod.ErrForbidden, Code: exitcode.Refused},
