@@ -46,6 +46,8 @@ type UserSource struct {
 	Certainty Certainty
 	Auth      Auth // in the state; "": unknown
 	AuthLost  bool // the cluster had enabled authentication at about that moment, but the state may lack it
+	// BeforeAuth is the last revision that is known to precede auth enable. It is only valid if AuthLost is set.
+	BeforeAuth int64
 	// ByTime is set if the revision of the state would select other users than the requested time.
 	ByTime bool
 }
@@ -99,7 +101,14 @@ func (r recaller) chooseUsers(ctx context.Context, past *Past) error {
 	}
 
 	outdated := found.before != nil && found.before.Revision > past.base.Users
-	if outdated || found.enabled() && !past.base.allowsAuth(found) {
+	lacksRoot := found.enabled() && !past.base.allowsAuth(found)
+	past.Users.BeforeAuth = past.base.At.Revision
+	if lacksRoot {
+		if past.Users.BeforeAuth, err = r.lastWithoutAuth(ctx, past); err != nil {
+			return err
+		}
+	}
+	if outdated || lacksRoot {
 		if err := r.useNextBase(ctx, past); err != nil {
 			return err
 		}
@@ -122,6 +131,32 @@ func (r recaller) chooseUsers(ctx context.Context, past *Past) error {
 	return nil
 }
 
+// lastWithoutAuth returns the last revision up to past at which the archiver found authentication disabled, or else the
+// revision of the base. It bisects the segments, because an archiver without a login can write them for days.
+func (r recaller) lastWithoutAuth(ctx context.Context, past *Past) (int64, error) {
+	pieces := slices.DeleteFunc(slices.Clone(past.folder.Changes), func(p Piece) bool { return p.To > past.State.Revision })
+	slices.SortStableFunc(pieces, compareEnds)
+
+	last := min(past.base.At.Revision, past.State.Revision)
+	for len(pieces) > 0 {
+		middle := len(pieces) / 2
+		users, err := r.usersIn(ctx, past, pieces[middle])
+		if err != nil {
+			return 0, err
+		}
+		if users == nil || users.Enabled {
+			pieces = pieces[:middle]
+		} else {
+			last = pieces[middle].To
+			pieces = pieces[middle+1:]
+		}
+	}
+	return last, nil
+}
+
+// compareEnds orders segments by their last revision, and then by their time.
+func compareEnds(a, b Piece) int { return cmp.Or(cmp.Compare(a.To, b.To), a.Until.Compare(b.Until)) }
+
 // allowsAuth reports whether authentication can be enabled with the users of the snapshot.
 func (b *Base) allowsAuth(found checks) bool {
 	wasEnabled := Users{Revision: b.Users, Enabled: true}
@@ -140,7 +175,7 @@ func (r recaller) checksAround(ctx context.Context, past *Past, m Moment) (found
 	}
 
 	pieces := slices.DeleteFunc(slices.Clone(past.folder.Changes), func(p Piece) bool { return p.From > revision })
-	slices.SortStableFunc(pieces, func(a, b Piece) int { return cmp.Or(cmp.Compare(a.To, b.To), a.Until.Compare(b.Until)) })
+	slices.SortStableFunc(pieces, compareEnds)
 	next := slices.IndexFunc(pieces, func(p Piece) bool {
 		return p.To > revision || p.To == revision && !m.Time.IsZero() && p.Until.After(m.Time)
 	})

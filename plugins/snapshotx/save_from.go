@@ -146,6 +146,9 @@ func (o *SaveOptions) saveArchived(ctx context.Context, url, text string, report
 	if err := archivecmd.Check(a, url, past, moment); err != nil {
 		return err
 	}
+	if err := archivecmd.CheckAuth(a, url, past, moment); err != nil {
+		return err
+	}
 	archivecmd.Warn(o.streams.ErrOut, past, moment)
 
 	from := source{name: url, write: func(w *scratch.File) error { return past.Make(ctx, w, w.OS()) }}

@@ -361,7 +361,11 @@ func (f *Fetcher) recall(ctx context.Context, access *Access, url, text string, 
 		return "", ExplainKey(ctx, access, a, url, err)
 	}
 
-	if err := Check(a, url, past, moment); err != nil {
+	err = Check(a, url, past, moment)
+	if err == nil && f.restores {
+		err = CheckAuth(a, url, past, moment)
+	}
+	if err != nil {
 		past.Close()
 		return "", err
 	}

@@ -81,7 +81,7 @@ func exactURL(url string, past *archive.Past, moment archive.Moment) string {
 // Check returns an error if the archive may have a better state for a moment than past. The user then has to name a revision.
 func Check(a *archive.Archive, url string, past *archive.Past, moment archive.Moment) error {
 	root, _ := archive.SplitLine(url)
-	found := hint.Path(fmt.Sprintf("%s/%s@%s", root, past.State.Line, archive.Moment{Revision: past.State.Revision}))
+	found := revisionURL(url, past, past.State.Revision)
 	wantsNewest := moment == archive.Moment{} && !a.Sure
 
 	switch {
@@ -96,4 +96,23 @@ func Check(a *archive.Archive, url string, past *archive.Past, moment archive.Mo
 			"choose one: %s, or %s", hint.Path(root+"/"+past.Newer), found)
 	}
 	return nil
+}
+
+// CheckAuth returns an error if a restore of past would turn authentication off, unless the user has selected that state by
+// its revision or with @now.
+func CheckAuth(a *archive.Archive, url string, past *archive.Past, moment archive.Moment) error {
+	selected := a.Sure && moment.Time.IsZero()
+	if !past.Users.AuthLost || selected {
+		return nil
+	}
+	return output.WithHint(fmt.Errorf("%.0wa restore of revision %d in %s would turn authentication off: the cluster had enabled it, but no usable snapshot has the user root",
+		archive.ErrAmbiguous, past.State.Revision, url),
+		"use the last state before auth enable: %s\nor block all clients until you have added the users again and run etcdctl auth enable, and use: %s",
+		revisionURL(url, past, past.Users.BeforeAuth), revisionURL(url, past, past.State.Revision))
+}
+
+// revisionURL returns the argument that selects a revision in the timeline of past.
+func revisionURL(url string, past *archive.Past, revision int64) string {
+	root, _ := archive.SplitLine(url)
+	return hint.Path(fmt.Sprintf("%s/%s@%s", root, past.State.Line, archive.Moment{Revision: revision}))
 }

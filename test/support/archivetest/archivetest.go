@@ -123,6 +123,13 @@ func (c *Cluster) Cut() {
 	kit.Must(c.t, c.recorder.Begin(at, c.Now))
 }
 
+// CutWithUsers is like Cut, and records the users that the archiver has found after the changes.
+func (c *Cluster) CutWithUsers(users archive.Users) {
+	c.t.Helper()
+	c.recorder.SetUsers(&users)
+	c.Cut()
+}
+
 // Away archives the latest changes, and then no others until the next Base.
 func (c *Cluster) Away() {
 	c.t.Helper()
