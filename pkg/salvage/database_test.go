@@ -60,13 +60,13 @@ func TestBase(t *testing.T) {
 	}
 	// same checks that a salvage with only the log and a base has the same result as one with the complete
 	// directory.
-	same := func(bases ...string) {
+	same := func(complete bool, bases ...string) {
 		t.Helper()
 		whole, path := salvaged(t, Config{Sources: sources(m.DataDir)})
 		want := hashIn(t, path, whole.Revision)
 		for _, base := range bases {
 			r, path := salvaged(t, Config{Sources: logOnly(), Base: base})
-			if got := hashIn(t, path, r.Revision); got != want || !r.Complete || r.Revision != whole.Revision {
+			if got := hashIn(t, path, r.Revision); got != want || r.Complete != complete || r.Revision != whole.Revision {
 				t.Errorf("on %q: hash %x, want %x: %+v", base, got, want, r)
 			}
 		}
@@ -77,7 +77,7 @@ func TestBase(t *testing.T) {
 	early := save("early.db")
 	write("later", 20)
 	c.Kill(t)
-	same("", early) // "": the log contains everything, so that no base is needed
+	same(true, "", early) // "": the log contains everything, so that no base is needed
 
 	m.DataDir = filepath.Join(work, "restored")
 	restore(early, m.DataDir)
@@ -88,7 +88,8 @@ func TestBase(t *testing.T) {
 	c.Kill(t)
 	fresh := filepath.Join(work, "fresh")
 	restore(early, fresh)
-	same(late, datadir.DBPath(fresh))
+	same(true, late)
+	same(false, datadir.DBPath(fresh)) // it has no write of the WAL, so it could be from any snapshot
 
 	if _, err := fails(t, Config{Sources: logOnly(), Base: early}, ErrConflict); !hinted(err) {
 		t.Errorf("%v", err)

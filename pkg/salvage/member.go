@@ -32,7 +32,8 @@ type member struct {
 	pieces []*datadir.Info // readable parts of its log; more than one if the log is damaged in the middle
 	own    database        // the database that etcd would use
 
-	found []string // notes about other databases in its directory
+	found       []string // notes about other databases in its directory
+	hasUnusedDB bool     // its db has no keys, and none of those databases was chosen instead
 
 	recreated   *schema.Loss // its db has replaced a deleted one, see [repair.LossIfRecreated]; nil: nothing shows that
 	appliedFrom uint64       // etcd has skipped entries before this one, see [repair.AppliedFrom]; 0: none

@@ -167,6 +167,7 @@ func (m *member) findRenamed(ctx context.Context) (chosen string, err error) {
 			m.found = append(m.found, fmt.Sprintf("%s also has keys, but is not used: if it is the database of this member, give it as --base", path))
 		}
 	}
+	m.hasUnusedDB = len(found) > 0 && chosen == ""
 	return chosen, ctx.Err()
 }
 
@@ -201,7 +202,7 @@ func isEtcdFile(name string) bool {
 }
 
 // otherLogs returns a note for each directory in the member's data directory that may be its renamed log, or contain it.
-func (m *member) otherLogs() (notes []string) {
+func (e *election) otherLogs(m *member) (notes []string) {
 	member := filepath.Dir(m.dir.SnapDir)
 	for _, dir := range logsIn(member) {
 		if resolved(dir) != resolved(m.dir.WALDir) {
@@ -209,7 +210,10 @@ func (m *member) otherLogs() (notes []string) {
 		}
 	}
 
-	if m.own.revision >= firstChange || filepath.Clean(m.Dir) == member {
+	// A member of a larger cluster gets its data back from the leader. A single member begins a new history.
+	wasAlone := slices.ContainsFunc(e.configurations, func(c datadir.Configuration) bool { return len(c.Voters) == 1 })
+	beganEmpty := m.own.revision < firstChange || wasAlone && logcheck.SinceEmpty(m.log)
+	if !beganEmpty || filepath.Clean(m.Dir) == member {
 		return notes
 	}
 

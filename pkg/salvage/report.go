@@ -24,6 +24,8 @@ type Report struct {
 	Complete       bool            `json:"complete"`       // every acknowledged write is in the snapshot, unless a disk has lost the end of a log without a trace
 	V2Keys         bool            `json:"v2Keys"`         // there are or may be keys of etcd's v2 API, which no snapshot can contain
 
+	Doubt string `json:"doubt,omitempty"` // why the result may not be the data of the cluster, even with a majority
+
 	CommittedIndex uint64 `json:"committedIndex"` // entries up to here are known to be committed
 	LastIndex      uint64 `json:"lastIndex"`      // last entry of the winner's log
 	Unproven       uint64 `json:"unproven"`       // number of entries after CommittedIndex
@@ -161,7 +163,8 @@ func (e *election) report(cfg Config) *Report {
 
 	hasAllEntries := r.Majority && r.AppliedIndex == last && !e.baseIsAhead()
 	trustedDB := e.winner.dbErr == nil && e.dispute == ""
-	r.Complete = hasAllEntries && trustedDB && !r.V2Keys && r.Loss == nil
+	r.Doubt = e.doubtOfInput(cfg)
+	r.Complete = hasAllEntries && trustedDB && !r.V2Keys && r.Loss == nil && r.Doubt == ""
 
 	for _, m := range e.members {
 		r.Directories = append(r.Directories, e.directory(m))
@@ -170,6 +173,19 @@ func (e *election) report(cfg Config) *Report {
 		r.Configurations = append(r.Configurations, Configuration{c.From, e.winner.names(c.Voters), e.votes(c), c.Quorum()})
 	}
 	return r
+}
+
+// doubtOfInput returns why the files that were used may be the wrong ones, or "". The notes have the details.
+func (e *election) doubtOfInput(cfg Config) string {
+	for _, m := range e.members {
+		if m.hasUnusedDB && cfg.Base == "" || len(e.otherLogs(m)) > 0 {
+			return m.Dir + " contains other data of etcd, which was not used"
+		}
+	}
+	if e.unproven {
+		return e.base.db + " cannot be compared with the WAL"
+	}
+	return ""
 }
 
 // inherits reports whether the loss of an earlier salvage makes the result partial, too. It does for a base, and for data that
@@ -294,7 +310,7 @@ func (e *election) notes(cfg Config) []string {
 		if cfg.Base == "" {
 			notes = append(notes, m.found...)
 		}
-		notes = append(notes, m.otherLogs()...)
+		notes = append(notes, e.otherLogs(m)...)
 	}
 
 	if w := e.winner; logcheck.SinceEmpty(w.log) && (w.origin.Doubt != "" || w.origin.Unrelated) {

@@ -316,16 +316,23 @@ func TestRenamedFiles(t *testing.T) {
 		path := datadir.DBPath(dir) + ".bak"
 		overwrite(t, path, inUse(t, datadir.DBPath(alone(9, 9).make(t))))
 		r, values := anyway(t, dir)
-		if len(values) != 10 || !strings.Contains(fmt.Sprint(r.Notes), path+" also has keys") {
+		if len(values) != 10 || r.Complete || !strings.Contains(fmt.Sprint(r.Notes), path+" also has keys") {
 			t.Errorf("%+v", r)
 		}
 	})
 	t.Run("member", func(t *testing.T) {
-		dir := alone(1, 1).make(t)
-		old := filepath.Join(dir, "member.bak")
-		kit.Must(t, os.Rename(filepath.Join(cloneDir(t, intact), "member"), old))
-		if r := examined(t, dir); !strings.Contains(fmt.Sprint(r.Notes), old+" also has data") {
-			t.Errorf("%+v", r)
+		for _, dir := range []string{alone(1, 1).make(t), alone(9, 9).make(t)} { // without and with writes since the empty start
+			if r := examined(t, cloneDir(t, dir)); !r.Complete {
+				t.Errorf("without other data: %+v", r)
+			}
+			old := filepath.Join(dir, "member.bak")
+			kit.Must(t, os.Rename(filepath.Join(cloneDir(t, intact), "member"), old))
+			if r := examined(t, dir); r.Complete || r.Doubt == "" || !strings.Contains(fmt.Sprint(r.Notes), old+" also has data") {
+				t.Errorf("%+v", r)
+			}
+			if r, _ := salvaged(t, Config{Sources: sources(old), Tail: TailInclude}); r.Doubt != "" || r.Keys != 40 {
+				t.Errorf("as the note says: %+v", r)
+			}
 		}
 	})
 	t.Run("WAL", func(t *testing.T) {
@@ -336,7 +343,7 @@ func TestRenamedFiles(t *testing.T) {
 			t.Errorf("%v", err)
 		}
 		crafted{member: 1, log: fresh(1, 2, 3)}.makeLog(t, datadir.WALDir(dir))
-		if r := examined(t, dir); !strings.Contains(fmt.Sprint(r.Notes), old) {
+		if r := examined(t, dir); r.Doubt == "" || !strings.Contains(fmt.Sprint(r.Notes), old) {
 			t.Errorf("next to a new WAL: %+v", r)
 		}
 	})

@@ -375,6 +375,8 @@ func verdict(r *salvage.Report) string {
 	switch {
 	case r.Complete:
 		claim = every + is + " included:"
+	case r.Doubt != "":
+		limit = "but " + output.Clean(r.Doubt)
 	case r.V2Keys && r.AppliedIndex == r.LastIndex && r.Majority:
 		claim = every + is + " included, except those of etcd's v2 API:"
 	case r.Majority && !needsDamaged(r) && r.Tail == salvage.TailCommitted && r.Unproven > 0:

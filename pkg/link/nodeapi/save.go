@@ -102,7 +102,7 @@ type Salvage struct {
 // NewSalvage returns the result of salvaging a directory.
 func NewSalvage(dir string, r *salvage.Report) *Salvage {
 	s := &Salvage{
-		Dir: dir, Complete: r.Complete, V2Keys: r.V2Keys, Replayed: r.Replayed, Unproven: r.Unproven, Tail: string(r.Tail), Notes: notation.ListField(r.Notes),
+		Dir: dir, Complete: r.Complete, Doubt: r.Doubt, V2Keys: r.V2Keys, Replayed: r.Replayed, Unproven: r.Unproven, Tail: string(r.Tail), Notes: notation.ListField(r.Notes),
 	}
 
 	if len(r.Directories) > 0 {

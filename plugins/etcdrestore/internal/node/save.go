@@ -332,7 +332,7 @@ func (o *NodeSaveOptions) salvageFrom(ctx context.Context, src salvage.Source, p
 	}
 
 	result := nodeapi.NewSalvage(path, report)
-	result.Doubt = o.doubt
+	result.Doubt = cmp.Or(o.doubt, result.Doubt)
 	result.Complete = result.Complete && o.doubt == ""
 	var member salvage.Directory
 	if len(report.Directories) > 0 { // a database without its log has none
