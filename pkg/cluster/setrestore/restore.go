@@ -182,7 +182,8 @@ func (r *restoring) start(ctx context.Context) error {
 	return r.Set.Start(ctx, r.Serve+r.Set.ReadyDelay())
 }
 
-// startOld scales up again. If someone else has chosen another number of replicas, that number stays.
+// startOld scales up again. If someone else has chosen another number of replicas, that number stays. The rollback
+// also ends if the pods do not serve, because an unfinished run would block the restore or rejoin that repairs them.
 func (r *restoring) startOld(ctx context.Context) error {
 	if !r.plan.ScaledUp {
 		return nil
@@ -195,9 +196,7 @@ func (r *restoring) startOld(ctx context.Context) error {
 	if err == nil && r.plan.Served {
 		err = r.awaitServing(ctx, "", r.Set.Names()...)
 	}
-	if err != nil {
-		r.Say("warning: the old data is in place, but %v", err)
-	}
+	r.notServing = err
 	return nil
 }
 

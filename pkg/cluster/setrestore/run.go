@@ -39,6 +39,8 @@ type driver struct {
 	Options
 	record *statefulset.Record
 	passed bool // this process has passed the commit point
+
+	notServing error // why the pods do not serve the old data after a rollback; nil: they do, or did not before the run
 }
 
 // begin stores a new run, and carries it out.
@@ -107,6 +109,11 @@ func (d *driver) result() *Result {
 
 // advise adds the next step to the error of a run.
 func (d *driver) advise(err error) error {
+	sameCause := errors.Is(err, statefulset.ErrChanged) && errors.Is(d.notServing, statefulset.ErrChanged)
+	if d.notServing != nil && !sameCause && d.record.Journal.State().Outcome == journal.RolledBack {
+		down := fmt.Errorf("%.0wthe old data is in place, but %w", nodeapi.ErrPartlyDone, d.notServing)
+		return hint.New(errors.Join(down, err), "the rollback is finished; find out what the members need: %s", hint.Plugin("status").For(d))
+	}
 	if err == nil {
 		return nil
 	}

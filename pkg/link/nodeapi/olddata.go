@@ -52,5 +52,6 @@ type PathFix struct {
 	noderestore.PathFix
 }
 
-// ErrPartlyDone is returned if fix-paths or prune ends early, and has made changes or may have.
+// ErrPartlyDone is returned if fix-paths or prune ends early, and has made changes or may have. It is also returned if
+// the pods of a StatefulSet do not serve after a rollback.
 var ErrPartlyDone = reason.New(reason.PartlyDone, "not finished")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
@@ -62,6 +63,8 @@ type RollbackOptions struct {
 	Yes             bool
 	ExcludeNode     []string
 	IgnorePreflight []string
+
+	download *scratch.Dir // has the snapshot of a StatefulSet's old data; nil: there is none
 }
 
 // AddFlags adds the flags to fs.
@@ -136,11 +139,13 @@ func (o *RollbackOptions) toOldData(ctx context.Context, run string) error {
 		return withPlan(ctx, &o.ClusterOptions, f, nil, request, use)
 	}
 
+	if o.download != nil {
+		defer o.download.Discard() // the PVCs keep the old data, and resume needs no snapshot
+	}
 	_ = f.Close() // pods that are left have a deadline
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(o.Streams.ErrOut, "The old data is now in %s, as a snapshot.\n", request.Snapshot)
 	return withRestore(ctx, &o.ClusterOptions, request, use)
 }
 

@@ -2,9 +2,12 @@ package cluster
 
 import (
 	"context"
+	"fmt"
+	"path/filepath"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/setrestore"
@@ -97,7 +100,13 @@ func (inSet) workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run s
 }
 
 func (inSet) oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, run string) (clusterrestore.Choices, error) {
-	r := clusterrestore.Choices{Snapshot: "etcd-old-data-" + notation.Stamp(time.Now()) + ".db", RollbackOf: run, Abandon: run == f.Set.Record.Run}
+	dir, err := scratch.New("")
+	if err != nil {
+		return clusterrestore.Choices{}, hint.New(fmt.Errorf("create a temporary directory: %w", err), "set TMPDIR to a directory that you may write to")
+	}
+	o.download = dir
+
+	r := clusterrestore.Choices{Snapshot: filepath.Join(dir.Path, "old-data.db"), RollbackOf: run, Abandon: run == f.Set.Record.Run}
 	return r, setrestore.SaveOldData(ctx, f, run, r.Snapshot, o.IgnorePreflight)
 }
 
