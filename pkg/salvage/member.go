@@ -240,7 +240,7 @@ func restoreCommand(db string) hint.Command {
 // bumpFor returns the value of --bump-revision for the database at path: short if it is known that the data is not
 // that of Kubernetes.
 func bumpFor(path string) string {
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(context.Background(), path)
 	if err != nil {
 		return "auto"
 	}

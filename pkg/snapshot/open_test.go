@@ -102,7 +102,7 @@ func TestOpenRefuses(t *testing.T) {
 	}
 }
 
-// TestOpenSpecialFiles checks that Open returns an error for everything but regular files, and never blocks.
+// TestOpenSpecialFiles checks that OpenContext returns an error for everything but regular files, and never blocks.
 func TestOpenSpecialFiles(t *testing.T) {
 	t.Parallel()
 	need.Linux(t)

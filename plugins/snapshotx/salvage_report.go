@@ -2,6 +2,7 @@ package snapshotx
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -480,7 +481,7 @@ func needWords(r *salvage.Report, n salvage.Need) string {
 
 // mayBeKubernetes reports whether the snapshot at path has data of Kubernetes, or cannot be read.
 func mayBeKubernetes(path string) bool {
-	f, err := snapshot.Open(path)
+	f, err := snapshot.OpenContext(context.Background(), path)
 	if err != nil {
 		return true
 	}

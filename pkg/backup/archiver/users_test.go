@@ -103,7 +103,7 @@ func (g *guarded) usersAt(t *testing.T, m archive.Moment) (archive.UserSource, s
 	kit.Must(t, err)
 	kit.Must(t, past.Write(t.Context(), out), out.Close())
 
-	file, err := snapshot.Open(out.Name())
+	file, err := snapshot.OpenContext(t.Context(), out.Name())
 	kit.Must(t, err)
 	defer file.Close()
 	view, err := file.Keyspace()

@@ -15,7 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/statefulset"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
 )
 
@@ -188,7 +188,7 @@ func (d *driver) refuseOther(id string) error {
 	if last, known := r.LastRestore(); known {
 		status += clusterrestore.UndoHint(d, nodeapi.History{last})
 	}
-	return hint.New(fmt.Errorf("%w: %s is %s", noderestore.ErrFinished, d.record.Run, d.record.Journal.State().Outcome), "%s", status)
+	return hint.New(fmt.Errorf("%w: %s is %s", noderun.ErrFinished, d.record.Run, d.record.Journal.State().Outcome), "%s", status)
 }
 
 // storedPhases returns the steps for the plan in the record.

@@ -4,6 +4,7 @@ package archivetest
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"maps"
 	"os"
@@ -153,7 +154,7 @@ func (c *Cluster) Base() {
 	}
 	path := filepath.Join(c.t.TempDir(), "base.db")
 	c.write(path)
-	s, err := snapshot.Open(path)
+	s, err := snapshot.OpenContext(context.Background(), path)
 	kit.Must(c.t, err)
 	defer s.Close()
 	hash, err := s.HashKV(c.t.Context(), 0, nil)
