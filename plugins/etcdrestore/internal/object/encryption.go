@@ -97,6 +97,9 @@ func (o *CheckEncryptionOptions) check(ctx context.Context, path string, source 
 		return nil, err
 	}
 	defer f.Close()
+	if err := checkHash(ctx, f, path); err != nil {
+		return nil, err
+	}
 	view, err := f.Keyspace()
 	if err != nil {
 		return nil, err

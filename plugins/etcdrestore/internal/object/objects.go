@@ -63,7 +63,7 @@ func (o *ObjectsOptions) readSnapshot(ctx context.Context, read func(*snapshot.F
 	defer f.Close()
 
 	if o.checksHash {
-		if err := o.checkHash(ctx, f); err != nil {
+		if err := checkHash(ctx, f, o.Snapshot); err != nil {
 			return err
 		}
 	}
@@ -80,9 +80,10 @@ func (o *ObjectsOptions) readSnapshot(ctx context.Context, read func(*snapshot.F
 	return f.Unchanged()
 }
 
-// checkHash returns an error if the snapshot has a SHA-256 that does not match.
-func (o *ObjectsOptions) checkHash(ctx context.Context, f *snapshot.File) error {
-	if !f.HasTrailer() {
+// checkHash returns an error if the SHA-256 of the snapshot at path does not match, or was cut off. A copy of a member's
+// database never had one.
+func checkHash(ctx context.Context, f *snapshot.File, path string) error {
+	if !f.HasTrailer() && !f.LostTrailer() {
 		return nil
 	}
 	sum, state, err := f.Digest(ctx)
@@ -91,7 +92,7 @@ func (o *ObjectsOptions) checkHash(ctx context.Context, f *snapshot.File) error 
 	}
 	if err := f.TrailerError(sum, state); err != nil {
 		return output.WithHint(err, "use another snapshot; if there is none, accept that any value may be wrong, and use this copy: %s",
-			hint.SnapshotX("save", "unverified.db").Flag("from", o.Snapshot).Switch("skip-hash-check"))
+			hint.SnapshotX("save", "unverified.db").Flag("from", path).Switch("skip-hash-check"))
 	}
 	return nil
 }
