@@ -8,11 +8,9 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// TestLogUndoesTheWholeDeletion runs the command that log prints, and checks which objects it restores. The API server has
+// TestLogUndoesTheWholeDeletion runs the commands that log prints, and checks which objects they restore. The API server has
 // no objects at all, so a namespace or a resource brings back everything in it.
 func TestLogUndoesTheWholeDeletion(t *testing.T) {
 	t.Parallel()
@@ -29,6 +27,7 @@ func TestLogUndoesTheWholeDeletion(t *testing.T) {
 		"an owner":             {[]string{"-a", ".", "-owned"}, []string{"a", "owned"}},
 		"several objects":      {[]string{"-m00", ".", "-b", "-m01", "-m02"}, []string{"b", "m01", "m02"}},
 		"a short-lived object": {[]string{"-b", "+brief", "-brief", "-m01"}, []string{"b", "m01"}},
+		"a young object":       {[]string{"-b", "+brief", "-m01", "-brief"}, []string{"b", "brief", "m01"}},
 		"two namespaces":       {[]string{"~mall", "~outlet", ".", "-far", "-outlet"}, slices.Concat([]string{"a", "b", "far"}, many, []string{"mall", "outlet", "owned", "w1", "w2"})},
 		"many objects":         {strings.Fields("-" + strings.Join(many, " -")), slices.Concat([]string{"a", "b"}, many, []string{"owned"})},
 	} {
@@ -76,24 +75,35 @@ func TestLogUndoesTheWholeDeletion(t *testing.T) {
 		c.Cut()
 
 		log := run(t, "log", dir, "--archive-key", keyFile)
-		command := regexp.MustCompile(`undo \S+@rev.*`).FindString(log.err)
-		got := run(t, strings.Fields(command+" -o json --server "+empty(t))...)
-		var report struct {
-			Objects []struct {
-				Name   string
-				Needed bool
-			}
-		}
-		kit.Must(t, json.Unmarshal([]byte(got.out), &report))
+		commands := regexp.MustCompile(`undo \S+@rev.*`).FindAllString(log.err, -1)
 		var names []string
-		for _, o := range report.Objects {
-			if !o.Needed {
-				names = append(names, o.Name)
-			}
+		for _, command := range commands {
+			names = append(names, selectedByUndo(t, command)...)
 		}
 		slices.Sort(names)
-		if !slices.Equal(names, tc.want) || len(command) > 500 {
-			t.Errorf("%s: %s restores %q, want %q\n%s", name, command, names, tc.want, got.err)
+		if !slices.Equal(names, tc.want) || len(commands[0]) > 500 {
+			t.Errorf("%s: %q restore %q, want %q", name, commands, names, tc.want)
 		}
 	}
+}
+
+// selectedByUndo returns the names of the objects that a command would restore to an empty cluster, without those that they need.
+func selectedByUndo(t *testing.T, command string) (names []string) {
+	t.Helper()
+	got := run(t, strings.Fields(command+" -o json --server "+empty(t))...)
+	var report struct {
+		Objects []struct {
+			Name   string
+			Needed bool
+		}
+	}
+	if err := json.Unmarshal([]byte(got.out), &report); err != nil {
+		t.Fatalf("%s: %v\n%s", command, err, got.err)
+	}
+	for _, o := range report.Objects {
+		if !o.Needed {
+			names = append(names, o.Name)
+		}
+	}
+	return names
 }

@@ -115,9 +115,13 @@ func (s *losses) causeOf(l *loss) *loss {
 // object, but kubectl and Helm send their requests without a pause.
 const longestPause = 3 * time.Second
 
-// deletion returns the objects that were deleted together with main, in the order of their deletions. All of them exist
-// before the first deletion. It leaves out the objects that undo restores with another one.
-func (s *losses) deletion(main *loss) (all []*loss) {
+// mostParts is the number of commands that are printed for one deletion.
+const mostParts = 3
+
+// deletion returns the objects that were deleted together with main, in the order of their deletions. It leaves out the
+// objects that undo restores with another one. All objects of a part exist before its first deletion. The first part
+// contains main, and the others precede its creation.
+func (s *losses) deletion(main *loss) (parts [][]*loss) {
 	main, onlyMissing := s.causeOf(main), !main.back
 	var causes []*loss
 	for _, l := range s.byPath {
@@ -131,21 +135,24 @@ func (s *losses) deletion(main *loss) (all []*loss) {
 	causes = slices.Compact(causes)
 
 	together := func(n int) bool { return causes[n].Time.Sub(causes[n-1].Time) <= longestPause }
-	first := slices.Index(causes, main)
-	end := first + 1
-	for first > 0 && together(first) && main.created < causes[first-1].Revision {
-		first--
-	}
+	last := slices.Index(causes, main) // the loss that the next part must contain
+	end := last + 1
 	for end < len(causes) && together(end) {
 		end++
 	}
 
-	for _, l := range causes[first:end] {
-		if l.created < causes[first].Revision {
-			all = append(all, l)
+	for {
+		first := last
+		for first > 0 && together(first) && causes[last].created < causes[first-1].Revision {
+			first--
 		}
+		begin := causes[first].Revision
+		parts = append(parts, slices.DeleteFunc(slices.Clone(causes[first:end]), func(l *loss) bool { return l.created >= begin }))
+		if first == 0 || !together(first) || len(parts) == mostParts {
+			return parts
+		}
+		last, end = first-1, first
 	}
-	return all
 }
 
 // selectedBy returns the paths that select the objects of a deletion. A namespace selects its content.

@@ -383,18 +383,19 @@ func (r *logReport) end() error {
 
 	lost := r.lost.mostImportant()
 	if lost != nil {
-		deletion := r.lost.deletion(lost)
-		paths := selectedBy(deletion)
-		what := r.nameOf(paths[0])
-		if len(paths) > 1 {
-			what += fmt.Sprintf(" and %d more", len(paths)-1)
+		for _, part := range r.lost.deletion(lost) {
+			paths := selectedBy(part)
+			what := r.nameOf(paths[0])
+			if len(paths) > 1 {
+				what += fmt.Sprintf(" and %d more", len(paths)-1)
+			}
+			if lost.back {
+				note("to compare %s with the state before the deletion:", what)
+			} else {
+				note("to restore %s:", what)
+			}
+			fmt.Fprintln(r.streams.ErrOut, "  "+r.undo(lost.Line, part[0].Revision-1, paths...).For(r))
 		}
-		if lost.back {
-			note("to compare %s with the state before the deletion:", what)
-		} else {
-			note("to restore %s:", what)
-		}
-		fmt.Fprintln(r.streams.ErrOut, "  "+r.undo(lost.Line, deletion[0].Revision-1, paths...).For(r))
 	}
 	if r.last != nil && (lost == nil || lost.back) {
 		note("to revert only the last change, or another one (-o diff shows its revision):")
