@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
 // Assurance describes how complete a snapshot of a member will be.
@@ -44,7 +45,7 @@ func (c *Client) Assure(ctx context.Context, m MemberStatus) Assurance {
 	}
 
 	for _, alarm := range m.Alarms {
-		if of, name := ParseAlarm(alarm); name == AlarmCorrupt && MayConcern(of, m.MemberID) {
+		if of, name := ParseAlarm(alarm); name == schema.AlarmCorrupt && schema.MayConcern(of, m.MemberID) {
 			a.Complete = false
 		}
 		if text := m.explainAlarm(alarm); text != "" {
@@ -128,7 +129,7 @@ func behind(m MemberStatus) string {
 // Corrupt reports whether the member has the alarm CORRUPT: its data differs from that of a majority.
 func (s MemberStatus) Corrupt() bool {
 	for _, text := range s.Alarms {
-		if of, alarm := ParseAlarm(text); alarm == AlarmCorrupt && of == s.MemberID {
+		if of, alarm := ParseAlarm(text); alarm == schema.AlarmCorrupt && of == s.MemberID {
 			return true
 		}
 	}
@@ -144,22 +145,16 @@ func (s MemberStatus) explainAlarm(text string) string {
 		return "" // etcd also lists a missing leader here
 	case alarm == "NOSPACE":
 		return fmt.Sprintf("alarm NOSPACE of member %x: the cluster refuses writes until it is compacted, defragmented and the alarm disarmed", of)
-	case alarm == AlarmCorrupt && of == s.MemberID:
+	case alarm == schema.AlarmCorrupt && of == s.MemberID:
 		return fmt.Sprintf("alarm CORRUPT: the data of %s differs from that of other members: save one of those", s.Endpoint)
-	case alarm == AlarmCorrupt && of == 0:
+	case alarm == schema.AlarmCorrupt && of == 0:
 		return "alarm CORRUPT: the data of the members differs, and etcd does not know which is correct: save a snapshot of each member"
-	case alarm == AlarmCorrupt:
+	case alarm == schema.AlarmCorrupt:
 		return fmt.Sprintf("alarm CORRUPT of member %x, not of %s: the cluster refuses writes until that member is replaced", of, s.Endpoint)
 	default:
 		return fmt.Sprintf("alarm %s of member %x", alarm, of)
 	}
 }
-
-// MayConcern reports whether an alarm for the member with the ID of may be about member. An ID of 0 is not known.
-func MayConcern(of, member uint64) bool { return of == 0 || member == 0 || of == member }
-
-// AlarmCorrupt is etcd's name of the alarm for members whose data differs.
-const AlarmCorrupt = "CORRUPT"
 
 // ParseAlarm parses an alarm in the form in which servers print it: "memberID:12 alarm:NOSPACE". The number of
 // spaces varies, and there is no memberID if it is 0.

@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
 // accused returns the IDs of the members whose data differs from the other members, according to etcd's
@@ -20,7 +21,7 @@ import (
 // is disarmed.
 func (h Health) accused() (ids []string) {
 	for _, text := range h.Alarms {
-		if id, alarm := etcdclient.ParseAlarm(text); alarm == etcdclient.AlarmCorrupt {
+		if id, alarm := etcdclient.ParseAlarm(text); alarm == schema.AlarmCorrupt {
 			ids = append(ids, notation.IDField(id))
 		}
 	}

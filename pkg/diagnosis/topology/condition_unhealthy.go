@@ -16,9 +16,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
-	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/host/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
 // problem is a problem of a node whose etcd may still serve.
@@ -116,7 +116,7 @@ func (r *Report) alarmed() (all []problem) {
 	for _, alarm := range r.Health.Alarms {
 		switch {
 		case strings.Contains(alarm, noSpace), strings.Contains(alarm, "no leader"): // the database is full: reported above; no leader: not an alarm
-		case !strings.Contains(alarm, etcdclient.AlarmCorrupt):
+		case !strings.Contains(alarm, schema.AlarmCorrupt):
 			all = append(all, problem{message: "etcd has raised an alarm: " + alarm, sentence: true})
 		case slices.Contains(r.Health.accused(), r.Data.MemberID):
 			all = append(all, onNode("its data differs from the other members: etcd has raised the alarm CORRUPT")...)

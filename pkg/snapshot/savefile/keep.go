@@ -13,7 +13,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
-	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
@@ -93,12 +92,17 @@ func (t Target) objection(old *snapshot.File, saved *snapshot.Status) (why, err 
 	if is < was && shareMember(facts.Members, saved.Members) {
 		return fmt.Errorf("it has revision %d, but the new snapshot of the same cluster only has revision %d", was, is), nil
 	}
+
+	// A restored member has a new ID. If it loses its data, it starts again with the ID that its flags give it.
+	if saved.CurrentRevision < view.Revision() && shareAddress(facts.Members, saved.Members) {
+		return fmt.Errorf("it has revision %d, but the new snapshot of the same hosts only has revision %d", view.Revision(), saved.CurrentRevision), nil
+	}
 	return nil, nil
 }
 
 // mayBeCorrupt reports whether an alarm can mean that the data of the snapshot's member differs from that of the others.
 func (t Target) mayBeCorrupt(a snapshot.Alarm) bool {
-	return a.Alarm == etcdclient.AlarmCorrupt && etcdclient.MayConcern(a.MemberID, t.Member)
+	return a.Alarm == schema.AlarmCorrupt && schema.MayConcern(a.MemberID, t.Member)
 }
 
 // shareMember reports whether two lists have a member in common. One is enough, because a member that lags, or that has
@@ -106,6 +110,17 @@ func (t Target) mayBeCorrupt(a snapshot.Alarm) bool {
 func shareMember(a, b []schema.Member) bool {
 	return slices.ContainsFunc(a, func(m schema.Member) bool {
 		return slices.ContainsFunc(b, func(n schema.Member) bool { return m.ID == n.ID })
+	})
+}
+
+// shareAddress reports whether two lists of members have a peer URL in common.
+func shareAddress(a, b []schema.Member) bool {
+	var urls []string
+	for _, m := range a {
+		urls = append(urls, m.PeerURLs...)
+	}
+	return slices.ContainsFunc(b, func(m schema.Member) bool {
+		return slices.ContainsFunc(m.PeerURLs, func(url string) bool { return slices.Contains(urls, url) })
 	})
 }
 

@@ -21,9 +21,9 @@ import (
 
 // state describes a snapshot.
 type state struct {
-	keys    int // more keys give a higher revision
-	members []uint64
-	corrupt []byte // IDs of the members with the alarm CORRUPT
+	keys    int      // more keys give a higher revision
+	members []uint64 // IDs; the last digit is the host
+	corrupt []byte   // IDs of the members with the alarm CORRUPT
 }
 
 func (s state) snapshot(t *testing.T) []byte {
@@ -39,7 +39,7 @@ func (s state) snapshot(t *testing.T) []byte {
 		kit.Must(t, tx.Bucket([]byte(schema.MetaBucket)).Delete([]byte(schema.ConfStateKey)), tx.DeleteBucket([]byte(schema.MembersBucket)))
 		members, err := tx.CreateBucket([]byte(schema.MembersBucket))
 		for _, id := range s.members {
-			kit.Must(t, members.Put([]byte(schema.MemberKey(id)), fmt.Appendf(nil, `{"id":%d}`, id)))
+			kit.Must(t, members.Put([]byte(schema.MemberKey(id)), fmt.Appendf(nil, `{"id":%d,"peerURLs":["http://host%d:2380"]}`, id, id%10)))
 		}
 		for _, id := range s.corrupt {
 			kit.Must(t, tx.Bucket([]byte(schema.AlarmBucket)).Put([]byte{8, id, 16, 2}, nil)) // AlarmMember{id, CORRUPT}
@@ -82,18 +82,20 @@ func TestKeep(t *testing.T) {
 		saved state
 		kept  bool
 	}{
-		"later":                   {old, state{30, three, nil}, false},
-		"the same revision":       {old, state{20, three[:2], nil}, false},
-		"earlier":                 {old, state{10, three, nil}, true},
-		"earlier, and alone":      {old, state{10, three[:1], nil}, true},
-		"another cluster":         {old, state{10, []uint64{4, 5, 6}, nil}, false},
-		"the old one is damaged":  {damaged, state{10, three, nil}, false},
-		"the old one is cut":      {old[:len(old)/2], state{10, three, nil}, false},
-		"the old one has no hash": {old[:len(old)-sha256.Size], state{10, three, nil}, true},
-		"the old one is text":     {[]byte(oldBackup), state{10, three, nil}, false},
-		"corrupt":                 {old, state{30, three, []byte{1}}, true},
-		"any may be corrupt":      {old, state{30, three, []byte{0}}, true},
-		"another one is corrupt":  {old, state{30, three, []byte{2}}, false},
+		"later":                      {old, state{30, three, nil}, false},
+		"the same revision":          {old, state{20, three[:2], nil}, false},
+		"earlier":                    {old, state{10, three, nil}, true},
+		"earlier, and alone":         {old, state{10, three[:1], nil}, true},
+		"another cluster":            {old, state{10, []uint64{4, 5, 6}, nil}, false},
+		"new IDs on the same hosts":  {old, state{10, []uint64{11, 12, 13}, nil}, true},
+		"restored on the same hosts": {old, state{30, []uint64{11, 12, 13}, nil}, false},
+		"the old one is damaged":     {damaged, state{10, three, nil}, false},
+		"the old one is cut":         {old[:len(old)/2], state{10, three, nil}, false},
+		"the old one has no hash":    {old[:len(old)-sha256.Size], state{10, three, nil}, true},
+		"the old one is text":        {[]byte(oldBackup), state{10, three, nil}, false},
+		"corrupt":                    {old, state{30, three, []byte{1}}, true},
+		"any may be corrupt":         {old, state{30, three, []byte{0}}, true},
+		"another one is corrupt":     {old, state{30, three, []byte{2}}, false},
 	} {
 		for _, file := range []string{"s.db", "s.db.zst"} {
 			target := Target{Path: filepath.Join(t.TempDir(), file), Force: true, Member: 1}

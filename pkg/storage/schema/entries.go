@@ -69,7 +69,7 @@ func (a Alarm) String() string {
 	case 1:
 		return "NOSPACE"
 	case 2:
-		return "CORRUPT"
+		return AlarmCorrupt
 	}
 	return fmt.Sprintf("alarm %d", a.Type)
 }
@@ -120,3 +120,9 @@ func ParseDowngrade(v []byte) (enabled bool, err error) {
 	}
 	return d.Enabled, nil
 }
+
+// AlarmCorrupt is etcd's name of the alarm for members whose data differs.
+const AlarmCorrupt = "CORRUPT"
+
+// MayConcern reports whether an alarm for the member with the ID of may be about member. An ID of 0 is not known.
+func MayConcern(of, member uint64) bool { return of == 0 || member == 0 || of == member }
