@@ -54,8 +54,8 @@ peer URLs of these members, and refuses if another one is still running.
 Clients must never see a revision lower than one they have already seen. So the
 revision is raised above all revisions that --seen-data-dir, --seen-endpoint and
 --seen-revision show for the old cluster, and the history is compacted. If these
-do not cover every member, the revision comes from the clock, in one of two forms
-that --bump-revision selects:
+do not cover every member, the revision comes from the clock, in one of two
+forms that --bump-revision selects:
 
   auto   16 digits. The default for Kubernetes data.
   short  14 digits, the limit of Lua clients such as APISIX. The default for

@@ -263,12 +263,16 @@ func (o *RestoreOptions) commands(members []membership.Member, plan *restore.Pla
 
 func lines(commands []string) string { return "  " + strings.Join(commands, "\n  ") }
 
-// pathFor returns the user's path for another member. A directory NAME.etcd, as in etcd's guide, gets the name of that
-// member, because its etcd would otherwise start empty.
+// pathFor returns the user's path for another member. A directory that is named after the member, such as NAME.etcd in
+// etcd's guide, gets the name of that member, because its etcd would otherwise start empty.
 func (o *RestoreOptions) pathFor(name, path string) string {
 	elements := strings.Split(path, "/")
-	if i := slices.Index(elements, o.Name+".etcd"); i >= 0 {
-		elements[i] = name + ".etcd"
+	for i, element := range elements {
+		rest, named := strings.CutPrefix(element, o.Name)
+		whole := rest == "" || rest[0] == '.' || rest[0] == '_'
+		if named && whole && element != "etcd" { // /var/lib/etcd is the same on all hosts
+			elements[i] = name + rest
+		}
 	}
 	return strings.Join(elements, "/")
 }
