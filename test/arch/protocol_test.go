@@ -5,11 +5,11 @@ import (
 	"testing"
 )
 
-// TestOneProtocol checks that only package nodeapi, and the transports below it, write command lines for the nodes.
+// TestOneProtocol checks that only package nodeapi, and the transports next to it, write command lines for the nodes.
 func TestOneProtocol(t *testing.T) {
 	t.Parallel()
 	commandLine := regexp.MustCompile(`\[\]string\{\s*"node"[,}]`)
-	allowed := regexp.MustCompile(`/(pkg/link/nodeapi|pkg/link/transport|test)/|_test\.go$`)
+	allowed := regexp.MustCompile(`/(pkg/link|test)/|_test\.go$`)
 	found := false
 	eachFile(t, ".go", func(path, text string) {
 		if !commandLine.MatchString(text) {

@@ -95,7 +95,8 @@ func TestSuggested(t *testing.T) {
 		`.Program("kubeadm") + "`, ".kubeadm", `.Program("kubectl") + "`, ".kubectl")
 	comment := regexp.MustCompile(`(?m)^//.*|\s// .*`)
 	eachFile(t, ".go", func(path, text string) {
-		if !source.MatchString(path) || strings.HasSuffix(path, "_test.go") {
+		isScript := strings.HasSuffix(path, "/delivery_script.go") // the program runs these commands itself
+		if !source.MatchString(path) || strings.HasSuffix(path, "_test.go") || isScript {
 			return
 		}
 		text = builders.Replace(comment.ReplaceAllString(text, ""))

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -114,7 +113,7 @@ func (p promises) addCodes(plugins string) error {
 			return err
 		}
 		for _, m := range list.line.FindAllStringSubmatch(string(source), -1) {
-			p[list.name+" "+cmp.Or(releasedNames()[m[1]], m[1])] = m[2]
+			p[list.name+" "+m[1]] = m[2]
 		}
 	}
 	return nil
@@ -179,15 +178,5 @@ func (p promises) addValue(name string, s *schema, defs map[string]*schema) {
 			field += "?"
 		}
 		p.addValue(name+"."+field, value, defs)
-	}
-}
-
-// releasedNames returns the names that errors in internal packages had in the release, by their current names.
-func releasedNames() map[string]string {
-	return map[string]string{
-		"archivers.ErrAsBefore": "cluster.ErrAsBefore",
-		"archivers.ErrUnwell":   "cluster.ErrUnwell",
-		"cli.ErrReport":         "shared.ErrReport",
-		"save.ErrNoSource":      "cluster.ErrNoSource",
 	}
 }

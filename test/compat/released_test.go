@@ -24,7 +24,8 @@ func TestReleased(t *testing.T) {
 		}
 	}
 	if t.Failed() {
-		t.Log("If users gain from the change, add the line with the reason to test/compat/exceptions_test.go, and an upgrade step to the changelog.")
+		t.Log("If users gain from the change, add the line with the reason to test/compat/exceptions_test.go, and an upgrade step to the changelog.\n" +
+			"If only the Go name of an error has changed, rename it in testdata/promises.txt.")
 	}
 	for _, finding := range known {
 		if !slices.Contains(broken, finding) {

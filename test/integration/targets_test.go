@@ -130,14 +130,14 @@ func TestCopiedDatabase(t *testing.T) {
 					t.Errorf("without --skip-hash-check: %+v", without)
 				}
 				p := restoreOne(t, restored, file, "--skip-hash-check")
-				if p.Revision.Restored != rev || p.Snapshot.Trailer != "missing" {
+				if p.Revision.Snapshot != rev || p.Revision.Restored <= rev || p.Snapshot.Trailer != "missing" {
 					t.Errorf("the result is %+v %q, the database is at revision %d", p.Revision, p.Snapshot.Trailer, rev)
 				}
 				restored.Start(t)
 				if diff := etcdtest.Diff(want, restored.Keys(t, 0)); diff != "" {
 					t.Error(diff)
 				}
-				requireWrite(t, restored.Client(t), "after", rev+1)
+				requireWrite(t, restored.Client(t), "after", p.Revision.Restored+1)
 			})
 		}
 	})

@@ -11,7 +11,7 @@ import (
 // The group includes the etcd that a wrapper script starts. Its leader is a shell that waits for the end of a pipe.
 // etcd's image has no shell, and no scripts: only the signal of endWithParent applies there.
 func startTethered(cmd *exec.Cmd) (cut func(), err error) {
-	leader := exec.Command("/bin/sh", "-c", "read -r _; kill -KILL 0")
+	leader := exec.Command("/bin/sh", "-c", "read -r _\nkill -KILL 0")
 	leader.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	pipe, err := leader.StdinPipe()
 	if err != nil {

@@ -10,8 +10,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
+	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
@@ -157,7 +159,8 @@ func TestPipeAsFile(t *testing.T) {
 	kit.Must(t, syscall.Mkfifo(pipe, 0o600))
 	go func() { _ = os.WriteFile(pipe, []byte("from the pipe"), 0o600) }() // a failure shows in the output
 
-	code, text := finish(t, command(t, dir, "kubectl get "+newSnapshot(t)+" pods -A -o go-template-file=pipe"))
+	kit.Must(t, fixture.Write(filepath.Join(dir, "s.db"), fixture.Options{Keys: 10, Bytes: 10_000, Also: []fixture.Value{fixture.Lease(time.Now())}}))
+	code, text := finish(t, command(t, dir, "kubectl get s.db leases -n kube-node-lease -o go-template-file=pipe"))
 	if code != 0 || !strings.Contains(text, "from the pipe") {
 		t.Errorf("exit code %d: %s", code, text)
 	}
