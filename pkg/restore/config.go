@@ -52,7 +52,7 @@ type Config struct {
 	Compact       bool   // only write the live revisions
 	KeepAlarms    bool   // do not remove the alarms in the snapshot
 	ResetAuth     bool   // remove all users and roles, and disable authentication
-	Lock          bool   // refuse all clients but the nodes of the restore, until it is committed: see internal/datalock
+	Lock          bool   // refuse all clients but the nodes of the restore, until it is committed: see schema.SetLock
 	TargetVersion string // minor version of etcd that will run, such as "3.6"; "": keep the version in the snapshot
 
 	// Accept, if set, is called once with the plan, as soon as the snapshot's members are known, and before any

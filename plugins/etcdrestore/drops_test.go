@@ -100,7 +100,7 @@ func neverDropped() map[string]string {
 		"Reclaim":      "it needs a full database; the node replays its answer like that of StopEtcd",
 		"StartKubelet": "it needs a kubelet; the node replays its answer like that of StopEtcd",
 		"Directory":    "it needs a kubelet; the node replays its answer like that of InstallArchiver",
-		"archive copy": "it only reaches nodes through package nodebucket, whose test drops the link",
+		"archive copy": "it only reaches nodes through nodeapi.Bucket, whose test drops the link",
 		"undo":         "it only reaches nodes by running save, and with EncryptionConfig",
 		"hosts":        "it stores the flags, and sends no request",
 

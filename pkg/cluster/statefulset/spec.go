@@ -120,7 +120,7 @@ func (w *WorkPod) source(volume string, missing []string) corev1.VolumeSource {
 
 func (w *WorkPod) claimName(volume string) string { return volume + "-" + w.pod }
 
-// variables returns the variables of etcd's container, with the fields of etcd's pod, and those for package podmember.
+// variables returns the variables of etcd's container, with the fields of etcd's pod, and those for node.ReadPodMember.
 func (w *WorkPod) variables(address string) (all []corev1.EnvVar) {
 	e := w.set.etcd
 	for _, v := range e.Env {

@@ -19,7 +19,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
 
-// TestAsKubernetes checks on typical texts, also with typing mistakes, that yamledit returns the same values
+// TestAsKubernetes checks on typical texts, also with typing mistakes, that ParseDocument returns the same values
 // as the library of Kubernetes, or an error for the same texts.
 func TestAsKubernetes(t *testing.T) {
 	t.Parallel()

@@ -215,7 +215,7 @@ func (d *directory) readAfter(folder, after string) (files []fs.DirEntry, err er
 	}
 }
 
-// isPartial reports whether newfile is still writing a file, or was writing it when the process was killed.
+// isPartial reports whether a durable.NewFile is still being written, or was being written when the process was killed.
 func isPartial(name string) bool { return path.Ext(name) == ".part" }
 
 func (d *directory) Delete(ctx context.Context, name string) error {

@@ -121,7 +121,7 @@ func (b listedBackup) describe(p *output.Page, now time.Time, target hint.Target
 	p.Command(hint.Plugin("restore", b.Location).For(target))
 }
 
-// listFact adds a fact that is aligned with those of archivelist.
+// listFact adds a fact that is aligned with those of an archivecmd.Listing.
 func listFact(p *output.Page, name, text string) {
 	const label = "%-10s "
 	p.Fold(fmt.Sprintf(label, name), fmt.Sprintf(label, ""), text)

@@ -52,7 +52,7 @@ func newCmdNodeDirectory(o *NodeOptions) *cobra.Command {
 	return cmd
 }
 
-// serveDirectory answers the requests of package nodebucket. The directory must exist, so that a write does not create it.
+// serveDirectory answers the requests of a nodeapi.Bucket. The directory must exist, so that a write does not create it.
 func (o *NodeOptions) serveDirectory(ctx context.Context, dir string) error {
 	if _, err := os.Stat(o.locate(dir)); err != nil {
 		return o.asOnNode(err)
