@@ -68,7 +68,7 @@ const (
 const (
 	NoSuchRun        Code = "no-such-run"        // no restore, rejoin or rebuild has that run ID, or none is unfinished
 	Preflight        Code = "preflight-failed"   // a preflight check has failed
-	PartlyDone       Code = "partly-done"        // fix-paths or prune has ended early, and may have made changes
+	PartlyDone       Code = "partly-done"        // fix-paths or prune has ended early, and may have made changes; or the pods of a StatefulSet do not serve after a rollback
 	NodeChanged      Code = "node-changed"       // a node has changed since the plan was made
 	RunLocked        Code = "run-locked"         // another process is working on a restore, rejoin or rebuild on the node
 	RunUnfinished    Code = "run-unfinished"     // an earlier restore, rejoin or rebuild must be resumed or rolled back first
@@ -93,5 +93,5 @@ const (
 	ArchiveGap    Code = "archive-gap"    // a segment of the archive is missing
 	ArchiveKey    Code = "archive-key"    // the key of the archive is missing or wrong
 	ArchiveForged Code = "archive-forged" // an object in the archive differs from what was archived
-	OtherCluster  Code = "other-cluster"  // the archive belongs to another cluster
+	OtherCluster  Code = "other-cluster"  // the archive belongs to another cluster, or the snapshot of undo may do so
 )
