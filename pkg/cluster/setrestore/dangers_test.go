@@ -76,7 +76,7 @@ func portInUse(t *testing.T, s *scene) {
 }
 
 func newerData(t *testing.T, s *scene) {
-	args := []string{"restore", s.save(t), "--data-dir", s.last.DataDir, "--bump-revision=1000", "--mark-compacted"}
+	args := []string{"restore", s.save(t), "--data-dir", s.last.DataDir, "--bump-revision=1000", "--mark-compacted", "--initial-cluster=default=http://localhost:2380"}
 	kit.Must(t, os.RemoveAll(s.last.DataDir))
 	if snapshotx.Run(t.Context(), snapshotx.Streams{Out: io.Discard, ErrOut: t.Output()}, args) != 0 {
 		t.Fatal("the restore has failed")

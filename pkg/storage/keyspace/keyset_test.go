@@ -34,6 +34,7 @@ func TestAgainstMap(t *testing.T) {
 // TestMemoryPerKey checks that a set never needs more than 16 bytes per key, whatever its size.
 func TestMemoryPerKey(t *testing.T) {
 	need.Long(t)
+	before := heapBytes()
 	set := NewKeySet()
 	for i := range 700_000 {
 		set.Add(fmt.Appendf(nil, "/registry/events/default/event-%d", i))
@@ -48,11 +49,15 @@ func TestMemoryPerKey(t *testing.T) {
 			t.Fatalf("%.1f bytes per key with %d keys", perKey, i+1)
 		}
 	}
-	var m runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&m)
-	if perKey := float64(m.HeapAlloc) / float64(set.Len()); perKey > 16 {
+	if perKey := (heapBytes() - before) / float64(set.Len()); perKey > 16 {
 		t.Errorf("the heap has %.1f bytes per key", perKey)
 	}
 	runtime.KeepAlive(set)
+}
+
+func heapBytes() float64 {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&m)
+	return float64(m.HeapAlloc)
 }
