@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -154,6 +155,7 @@ func TestMinimalPermissions(t *testing.T) {
 		}
 		for n, args := range commands {
 			if i == 0 && n == 1 { // the first snapshot can no longer be continued, so a new timeline starts
+				time.Sleep(time.Second) // the archive has to be longer than --keep, or prune deletes nothing
 				client := cluster.Client(t)
 				put, err := client.Put(t.Context(), "key", "value")
 				kit.Must(t, err)

@@ -29,7 +29,7 @@ func TestWarningsHaveReasons(t *testing.T) {
 	page, err := os.ReadFile("../../docs/dev/warnings.md")
 	kit.Must(t, err)
 	listed := map[string]int{}
-	for _, row := range regexp.MustCompile("(?m)^\\| `(\\S+)` \\| (\\d+) \\| \\w").FindAllStringSubmatch(string(page), -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `(\\S+)` \\| (\\d+) \\| \\S").FindAllStringSubmatch(string(page), -1) {
 		listed[row[1]], err = strconv.Atoi(row[2])
 		kit.Must(t, err)
 	}

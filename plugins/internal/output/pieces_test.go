@@ -88,7 +88,8 @@ func suggestedCommands(t *testing.T) (commands []string) {
 		files, err := filepath.Glob(pattern)
 		kit.Must(t, err)
 		for _, file := range files {
-			if strings.HasSuffix(file, "_test.go") {
+			isScript := strings.HasSuffix(file, "/delivery_script.go") // it is not printed
+			if strings.HasSuffix(file, "_test.go") || isScript {
 				continue
 			}
 			parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
