@@ -27,8 +27,13 @@ func TestWritesAfterSwap(t *testing.T) {
 		begin, db string
 		compact   bool
 	}{
-		{"empty", "own", true}, {"empty", "backup", false}, {"empty", "backup", true}, {"empty", "foreign", true},
-		{"etcdutl", "own", false}, {"etcdutl", "backup", false}, {"etcdutl", "before", false},
+		{"empty", "own", true},
+		{"empty", "backup", false},
+		{"empty", "backup", true},
+		{"empty", "foreign", true},
+		{"etcdutl", "own", false},
+		{"etcdutl", "backup", false},
+		{"etcdutl", "before", false},
 	} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			t.Parallel()

@@ -24,14 +24,13 @@ func TestNoSpaceAlarm(t *testing.T) {
 		fill(t, full)
 		file := filepath.Join(t.TempDir(), "snap.db")
 		save(t, full, file)
-		revision := full.Members[0].Revision(t)
 		full.Kill(t)
 
 		restored := etcdtest.New(t, etcdtest.Config{Version: v})
-		restoreOne(t, restored, file)
+		p := restoreOne(t, restored, file)
 		restored.Start(t)
 		requireAlarm(t, restored, pb.AlarmType_NONE)
-		requireWrite(t, restored.Client(t), "after", revision+1)
+		requireWrite(t, restored.Client(t), "after", p.Revision.Restored+1)
 
 		kept := etcdtest.New(t, etcdtest.Config{Version: v})
 		restoreOne(t, kept, file, "--keep-alarms")

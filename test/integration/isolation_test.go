@@ -70,7 +70,7 @@ func TestOldTokenLetsTheOldMemberIn(t *testing.T) {
 	c.Kill(t)
 	survivor := c.Members[2]
 	oldDir := survivor.DataDir
-	restoreAll(t, c, file, "--initial-cluster-token", "etcd-cluster")
+	restoreAll(t, c, file, "--initial-cluster-token", "etcd-cluster", "--bump-revision=0")
 	survivor.DataDir, survivor.LogFile = oldDir, filepath.Join(t.TempDir(), "survivor.log")
 	survivor.Start(t)
 	c.Members[0].Start(t)

@@ -121,7 +121,7 @@ func TestTextsNameTopics(t *testing.T) {
 func eachSource(t *testing.T, f func(path, source string)) {
 	t.Helper()
 	root := os.DirFS(filepath.Join("..", "..", ".."))
-	for _, dir := range []string{"internal", "pkg", "plugins"} {
+	for _, dir := range []string{"pkg", "plugins"} {
 		kit.Must(t, fs.WalkDir(root, dir, func(path string, _ fs.DirEntry, err error) error {
 			if err != nil {
 				return err

@@ -44,7 +44,7 @@ func internalKinds() []string { return []string{"AgentSweep", "NodeFacts", "Node
 // TestComplete checks that each kind in the source has a schema.
 func TestComplete(t *testing.T) {
 	t.Parallel()
-	sources, err := filepath.Glob(filepath.Join(root, "plugins", "etcdrestore", "internal", "commands", "*", "*.go"))
+	sources, err := filepath.Glob(filepath.Join(root, "plugins", "etcdrestore", "internal", "*", "*.go"))
 	if err != nil {
 		t.Fatal(err)
 	}
