@@ -137,7 +137,7 @@ func TestMinimalPermissions(t *testing.T) {
 	all := policies(t)
 	maps.Copy(all[3], all[1]) // only adds permissions
 	for i, commands := range [][][]string{
-		{archive, archive},
+		{archive, archive, archive},
 		{{"status", url}, {"verify", url}, {"restore", url, "--data-dir", filepath.Join(t.TempDir(), "new")}, {"save", filepath.Join(t.TempDir(), "s.db"), "--from", url}},
 		{{"archive", "prune", url, "--keep", "1s"}, {"archive", "prune", url, "--keep", "1s", "--yes"}},
 		{{"status", url}},
@@ -155,12 +155,14 @@ func TestMinimalPermissions(t *testing.T) {
 		}
 		for n, args := range commands {
 			if i == 0 && n == 1 { // the first snapshot can no longer be continued, so a new timeline starts
-				time.Sleep(time.Second) // the archive has to be longer than --keep, or prune deletes nothing
 				client := cluster.Client(t)
 				put, err := client.Put(t.Context(), "key", "value")
 				kit.Must(t, err)
 				_, err = client.Compact(t.Context(), put.Header.Revision)
 				kit.Must(t, err)
+			}
+			if i == 0 && n == 2 { // prune only deletes what precedes the archive's last second
+				time.Sleep(time.Second)
 			}
 			succeeded(t, run(t, args...))
 		}
