@@ -13,9 +13,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/nodeprune"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
@@ -128,4 +130,30 @@ func differences(name string, was, is any) (all []string) {
 		}
 	}
 	return all
+}
+
+// TestRollbackPlans reads two runs that version a80fa6fc has written on a node of kubeadm: a restore, and the rollback to its
+// old data. They contain no keys. The stored output lacks oldDataMovedTo, which depends on the node's disk.
+func TestRollbackPlans(t *testing.T) {
+	t.Parallel()
+	folder := filepath.Join(t.TempDir(), "runs")
+	kit.Must(t, os.CopyFS(folder, os.DirFS("testdata/rollbacks")))
+	stored, err := journal.List(folder)
+	if err != nil || len(stored) != 2 {
+		t.Fatalf("%d runs, %v", len(stored), err)
+	}
+
+	var runs []nodeapi.Run
+	for _, r := range stored {
+		was, err := os.ReadFile(filepath.Join(folder, r.Name+".json"))
+		kit.Must(t, err)
+		for _, finding := range differences(r.Name, decode(t, was), decode(t, nodeRun(t, folder, r.Name))) {
+			t.Error(finding)
+		}
+		runs = append(runs, nodeapi.NewRun(r, false))
+	}
+
+	if _, err := nodeapi.NewHistory(runs).ToUndo(); err == nil || !strings.Contains(err.Error(), "has already been rolled back") {
+		t.Errorf("a second rollback would not be refused for that reason: %v", err)
+	}
 }
