@@ -127,7 +127,7 @@ func archiving() []row {
 func restoring() []row {
 	return []row{
 		enter("undo snap.db cm/deleted -n shop", works(inCluster, "--yes"), ends(plain, 1, noObjects)).that(followsChange),
-		enter("undo live cm/kept -n shop --force", works(inCluster, "--yes"), ends(plain, 1, "undo needs an API server")).that(followsChange),
+		enter("undo live cm/deleted -n shop", works(inCluster, "--yes"), ends(plain, 1, "undo needs an API server")).that(followsChange),
 		onEtcd("restore snap.db --yes", 0, "Restored: ").that(restores),
 		enter("check RUN --wait 2m", works(reaching, "After restore")),
 		enter("report", works(reaching, "| complete |")),
