@@ -11,7 +11,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
-	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
 )
 
@@ -75,10 +74,6 @@ func example(t reflect.Type) reflect.Value {
 			if field.IsExported() {
 				value.Set(example(field.Type))
 			}
-		}
-	case reflect.Interface:
-		if t.NumMethod() == 0 { // the settings
-			v.Set(example(reflect.TypeFor[settings.Settings]()))
 		}
 	}
 	return v

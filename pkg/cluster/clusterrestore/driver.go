@@ -25,16 +25,8 @@ type Options struct {
 
 	Source fleet.UploadSource // the snapshot, which may be on a node; if not set, the path in the plan
 
-	Grace      time.Duration     `setting:"grace-period"` // time between SIGTERM and SIGKILL, for each container
-	Serve      time.Duration     `setting:"timeout"`      // time limit for etcd, and for an API server, to serve
-	Meet       time.Duration     `setting:"meet-timeout"` // time limit for the nodes to wait for each other
-	Hold       time.Duration     `setting:"hold"`         // time limit for a staged node to wait for the signal to continue
-	NoRollback bool              `setting:"no-rollback"`  // leave a failed node in its state
-	More       settings.Settings // for the nodes, without a field of their own here, such as More.Sync
-
-	Reach    time.Duration // how long a node may be silent before the nodes get the signal to continue
-	Timeout  time.Duration `setting:"watch"`             // how long the nodes are watched after that
-	Straggle time.Duration `setting:"straggler-timeout"` // how long a node may be silent after all others have ended
+	settings.Settings
+	Reach time.Duration // how long a node may be silent before the nodes get the signal to continue
 
 	// Plane is the survey from which the plan was made, and File is the open snapshot. If both show that the run stops all
 	// controllers, their leases are released. Both may be nil.
@@ -150,7 +142,7 @@ func (d *driver) upload(ctx context.Context, p *Plan) error {
 			return err
 		}
 
-		job := nodeapi.Restore{Snapshot: paths[name], Ignore: d.Ignore, Settings: d.Options, Urgent: task.IsUrgent(ctx)}
+		job := nodeapi.Restore{Snapshot: paths[name], Ignore: d.Ignore, Settings: d.Settings, Urgent: task.IsUrgent(ctx)}
 		if job.Plan, err = transport.Send(ctx, d.nodes[name], plan, nil); err != nil {
 			return err
 		}

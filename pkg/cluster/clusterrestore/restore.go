@@ -207,7 +207,7 @@ func (f *Found) driver(nodes Nodes, o Options) *driver {
 	d := newDriver(f.Run, nodes, f.Names(), o)
 	d.begun = true
 	for _, name := range d.names {
-		d.jobs[name] = nodeapi.Resume{Run: f.Run, Quiet: true, Settings: o}.Job(jobName(f.Run))
+		d.jobs[name] = nodeapi.Resume{Run: f.Run, Quiet: true, Settings: o.Settings}.Job(jobName(f.Run))
 		d.Status[name].Phase = "run"
 		d.downgrade = f.Nodes[name].Downgrade
 		if changed := f.Nodes[name].Changed; changed != nil {

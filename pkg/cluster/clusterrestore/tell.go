@@ -155,6 +155,6 @@ func (d *driver) rollBackFromNow(rolledBack []string) {
 	d.Progress.Phase("back")
 	d.aborted = true
 	for _, name := range d.names {
-		d.jobs[name] = nodeapi.Rollback{Run: d.run, Quiet: true, Settings: d.Options, RolledBack: rolledBack}.Job(jobName(d.run) + "-back")
+		d.jobs[name] = nodeapi.Rollback{Run: d.run, Quiet: true, Settings: d.Settings, RolledBack: rolledBack}.Job(jobName(d.run) + "-back")
 	}
 }

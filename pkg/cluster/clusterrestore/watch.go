@@ -20,7 +20,7 @@ const maxRestarts = 3
 // depend on it.
 func (d *driver) watch(ctx context.Context) (*Result, error) {
 	d.Progress.Phase("restore")
-	watching, cancel := context.WithTimeout(ctx, d.Timeout)
+	watching, cancel := context.WithTimeout(ctx, d.Watch)
 	defer cancel()
 	err := d.Until(watching, func() (bool, error) {
 		d.intervene(watching)
@@ -33,7 +33,7 @@ func (d *driver) watch(ctx context.Context) (*Result, error) {
 	case ctx.Err() != nil:
 		return d.result(), fmt.Errorf("%w: %w", d.left(), ctx.Err())
 	}
-	return d.judge(fmt.Errorf("not finished within %s", d.Timeout))
+	return d.judge(fmt.Errorf("not finished within %s", d.Watch))
 }
 
 // intervene does what the workstation can do for the nodes: it releases the leases, runs hooks, tells all nodes
@@ -124,8 +124,8 @@ func (d *driver) ended() bool {
 		s := d.Status[name]
 		switch {
 		case d.hasEnded(name):
-		case s.Refused && time.Since(s.LostSince) > d.Straggle:
-		case s.Lost != "" && time.Since(s.LostSince) > d.Straggle && time.Since(d.Changed) > d.Straggle && d.othersEnded(name):
+		case s.Refused && time.Since(s.LostSince) > d.Straggler:
+		case s.Lost != "" && time.Since(s.LostSince) > d.Straggler && time.Since(d.Changed) > d.Straggler && d.othersEnded(name):
 		default:
 			return false
 		}

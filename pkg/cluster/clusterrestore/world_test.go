@@ -21,6 +21,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 )
 
 // world simulates three nodes with journals in memory, to test the workstation with failures in any step.
@@ -537,7 +538,7 @@ func testPlan(t testing.TB) *clusterrestore.Plan {
 
 func testOptions(p *progress) clusterrestore.Options {
 	return clusterrestore.Options{
-		Hold: hold, Meet: meeting, Serve: time.Minute, Reach: time.Minute, Timeout: 30 * time.Minute, Straggle: time.Minute,
+		Settings: settings.Settings{Hold: hold, Meet: meeting, Serve: time.Minute, Watch: 30 * time.Minute, Straggler: time.Minute}, Reach: time.Minute,
 		Progress: p, Command: func(words string) string { return "etcd-restore " + words },
 	}
 }

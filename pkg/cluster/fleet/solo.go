@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
+	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
 )
 
@@ -159,15 +160,15 @@ func (n *Nodes) FindSolo(ctx context.Context, run string) (at transport.Node, fo
 	return at, found, nil
 }
 
-// ResumeSolo continues a run that FindSolo has found, and returns its final state. flags is a struct with settings.
-func (f *Fleet) ResumeSolo(ctx context.Context, n transport.Node, r *nodeapi.Run, watch time.Duration, flags any) (*nodeapi.Run, error) {
-	s := f.solo(n, r, watch)
-	return s.Continue(ctx, r, nodeapi.Resume{Run: r.Name, Settings: flags}.Job(s.JobName()))
+// ResumeSolo continues a run that FindSolo has found, and returns its final state.
+func (f *Fleet) ResumeSolo(ctx context.Context, n transport.Node, r *nodeapi.Run, with settings.Settings) (*nodeapi.Run, error) {
+	s := f.solo(n, r, with.Watch)
+	return s.Continue(ctx, r, nodeapi.Resume{Run: r.Name, Settings: with}.Job(s.JobName()))
 }
 
-// RollbackSolo undoes a run that FindSolo has found, and returns its final state. flags is a struct with settings.
-func (f *Fleet) RollbackSolo(ctx context.Context, n transport.Node, r *nodeapi.Run, watch time.Duration, flags any) (*nodeapi.Run, error) {
-	s := f.solo(n, r, watch)
+// RollbackSolo undoes a run that FindSolo has found, and returns its final state.
+func (f *Fleet) RollbackSolo(ctx context.Context, n transport.Node, r *nodeapi.Run, with settings.Settings) (*nodeapi.Run, error) {
+	s := f.solo(n, r, with.Watch)
 	switch {
 	case r.State == string(journal.Complete):
 		return nil, hint.New(fmt.Errorf("%w: %s has finished %s", workflow.ErrCommitted, n.Name(), r.Name), "check the status: %s", hint.Plugin("status").For(f))
@@ -177,7 +178,7 @@ func (f *Fleet) RollbackSolo(ctx context.Context, n transport.Node, r *nodeapi.R
 		return nil, hint.New(fmt.Errorf("%w: %s is working on %s", journal.ErrUnfinished, n.Name(), r.Name),
 			"let it finish: if it fails, it rolls back automatically. To watch it: %s", s.Again)
 	}
-	return s.Continue(ctx, r, nodeapi.Rollback{Run: r.Name, Settings: flags}.Job(s.JobName()))
+	return s.Continue(ctx, r, nodeapi.Rollback{Run: r.Name, Settings: with}.Job(s.JobName()))
 }
 
 func (f *Fleet) solo(n transport.Node, r *nodeapi.Run, watch time.Duration) *Solo {

@@ -9,6 +9,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
+	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 )
 
 // Result describes the control plane after a rebuild.
@@ -83,7 +84,7 @@ func (p *Plan) resume(ctx context.Context, m *machine) error {
 		m.work = p.solo(m, m.run.DecisionID)
 		return p.follow(ctx, m)
 	}
-	return p.start(ctx, m, m.run.DecisionID, nodeapi.Resume{Run: m.run.Name}.Job)
+	return p.start(ctx, m, m.run.DecisionID, nodeapi.Resume{Run: m.run.Name, Settings: settings.Defaults()}.Job)
 }
 
 // start starts a job on a machine, and follows it.

@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
+	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 )
 
 // Request contains the choices of the user.
@@ -26,7 +27,7 @@ type Request struct {
 	ClusterID string        // "": the cluster of the other nodes
 	Mode      string        // --data-dir-mode; "" is the default
 	Reconnect time.Duration // time limit for a lost connection to the node
-	Settings  any           // a struct with settings for the node
+	Settings  settings.Settings
 
 	StartKubelet bool // the run starts a stopped kubelet, instead of waiting for it
 

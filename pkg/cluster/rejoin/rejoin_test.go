@@ -1,6 +1,7 @@
 package rejoin
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -32,7 +33,8 @@ func TestRejoinArguments(t *testing.T) {
 	}
 	dead := proof.Facts{Node: "cp4", Etcd: proof.Etcd{Error: "refused", Reason: reason.NoAnswer}}
 	args, err := arguments([]proof.Facts{dead, fleettest.Facts("cp1", "a1"), fleettest.Facts("cp2", "a2")})
-	want := "node rejoin --endpoints=https://10.0.0.1:2379,https://10.0.0.2:2379 --cluster-id=c1 --sync-timeout=1m0s --others-data-dir=/var/lib/etcd --yes"
+	encoded, _ := json.Marshal(r.Settings)
+	want := "node rejoin --endpoints=https://10.0.0.1:2379,https://10.0.0.2:2379 --cluster-id=c1 --settings=" + string(encoded) + " --others-data-dir=/var/lib/etcd --yes"
 	if err != nil || strings.Join(args, " ") != want {
 		t.Errorf("%q, %v", args, err)
 	}

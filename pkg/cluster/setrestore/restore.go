@@ -16,7 +16,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
-	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
 )
 
@@ -50,7 +49,7 @@ type restoring struct {
 }
 
 func newRestoring(d *driver, plan *Plan, snapshot *transport.File) *restoring {
-	d.Serve = settings.Settings{Timeout: d.Serve}.TimeoutFor(plan.Decision.Snapshot.Size)
+	d.Serve = d.ServeFor(plan.Decision.Snapshot.Size)
 	return &restoring{driver: d, plan: plan, snapshot: snapshot}
 }
 

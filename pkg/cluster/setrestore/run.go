@@ -16,15 +16,14 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
 )
 
 // Options control how a plan is carried out.
 type Options struct {
-	Serve      time.Duration        `setting:"timeout"`      // how long to wait for the pods to serve
-	Sync       time.Duration        `setting:"sync-timeout"` // how long a member may take to get the data of the cluster
-	NoRollback bool                 `setting:"no-rollback"`
-	Hooks      clusterrestore.Hooks // may be nil
+	settings.Settings
+	Hooks clusterrestore.Hooks // may be nil
 }
 
 // Result is the state of a run when a procedure returns.

@@ -1,8 +1,11 @@
 package nodeapi
 
 import (
+	"encoding/json"
 	"slices"
 	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 )
 
 // arguments is the command line of a command below "node". Its methods return it with more flags.
@@ -42,6 +45,12 @@ func (a arguments) when(set bool, name string) arguments {
 		return a
 	}
 	return a.with("--" + name)
+}
+
+// settings adds the flag that replaces all settings of a run.
+func (a arguments) settings(s settings.Settings) arguments {
+	text, _ := json.Marshal(s) // it only has numbers and booleans
+	return a.flag("settings", string(text))
 }
 
 func (a arguments) json() arguments { return a.with("-o", "json") }

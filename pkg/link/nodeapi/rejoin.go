@@ -16,13 +16,13 @@ type Rejoin struct {
 	ClusterID     string
 	OthersDataDir string // data directory of the other members; "" if it is not known
 	Mode          string // --data-dir-mode; "" is the default
-	Settings      any    // a struct with settings, see package settings
+	Settings      settings.Settings
 	ID            string // of the plan that PlanRejoin has returned
 	StartKubelet  bool   // if it is stopped, when the old etcd is disabled
 }
 
 func (r Rejoin) arguments() arguments {
-	args := command("rejoin").list("endpoints", r.Endpoints).flag("cluster-id", r.ClusterID).with(settings.Arguments(settings.NodeRejoin, r.Settings)...)
+	args := command("rejoin").list("endpoints", r.Endpoints).flag("cluster-id", r.ClusterID).settings(r.Settings)
 	return args.flag("others-data-dir", r.OthersDataDir).flag("data-dir-mode", r.Mode).when(r.StartKubelet, "start-kubelet")
 }
 

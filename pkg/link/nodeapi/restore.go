@@ -56,39 +56,39 @@ type Restore struct {
 	Plan     string   // path on the node
 	Snapshot string   // path on the node; "" if the node does not need it
 	Ignore   []string // preflight checks whose errors become warnings
-	Settings any      // a struct with settings, see package settings
-	Urgent   bool     // the cluster is down
+	Settings settings.Settings
+	Urgent   bool // the cluster is down
 }
 
 // Job returns the job with a name.
 func (r Restore) Job(name string) transport.Job {
 	args := command("restore", r.Plan).snapshot(r.Snapshot).with("--yes", "--or-resume", "--progress=none").when(r.Urgent, task.UrgentFlag)
-	return args.with(settings.Arguments(settings.NodeRun, r.Settings)...).list("ignore-preflight-errors", r.Ignore).job(name)
+	return args.settings(r.Settings).list("ignore-preflight-errors", r.Ignore).job(name)
 }
 
 // Resume continues a run of any kind.
 type Resume struct {
 	Run      string // name or decision ID
 	Quiet    bool   // the log of the job gets no progress
-	Settings any    // a struct with settings; nil: the defaults of the node
+	Settings settings.Settings
 }
 
 // Job returns the job with a name.
 func (r Resume) Job(name string) transport.Job {
-	return command("resume", r.Run).when(r.Quiet, "progress=none").with(settings.Arguments(settings.NodeResume, r.Settings)...).job(name)
+	return command("resume", r.Run).when(r.Quiet, "progress=none").settings(r.Settings).job(name)
 }
 
 // Rollback undoes a run of any kind.
 type Rollback struct {
-	Run        string   // name or decision ID
-	Quiet      bool     // the log of the job gets no progress
-	Settings   any      // a struct with settings; nil: the defaults of the node
+	Run        string // name or decision ID
+	Quiet      bool   // the log of the job gets no progress
+	Settings   settings.Settings
 	RolledBack []string // members that have rolled back, and no longer answer the other nodes
 }
 
 // Job returns the job with a name.
 func (r Rollback) Job(name string) transport.Job {
-	args := command("rollback", r.Run).when(r.Quiet, "progress=none").with(settings.Arguments(settings.NodeRollback, r.Settings)...)
+	args := command("rollback", r.Run).when(r.Quiet, "progress=none").settings(r.Settings)
 	return args.each("assert-rolled-back", r.RolledBack).job(name)
 }
 

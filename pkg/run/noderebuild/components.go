@@ -59,7 +59,7 @@ func (m *machine) waitControllers(ctx context.Context) error {
 	defer runtime.Close()
 
 	n := &controlplane.Node{Runtime: runtime, Setup: m.setup()}
-	deadline := time.Now().Add(m.Timeout)
+	deadline := time.Now().Add(m.Serve)
 	for _, p := range podsOf(nodesetup.ControllerManagerComponent, nodesetup.SchedulerComponent) {
 		for {
 			found, err := n.Find(ctx, p)
@@ -67,7 +67,7 @@ func (m *machine) waitControllers(ctx context.Context) error {
 				break
 			}
 			if time.Now().After(deadline) {
-				err = errors.Join(fmt.Errorf("%s %w within %s", p.Component, controlplane.ErrNotStarted, m.Timeout), err)
+				err = errors.Join(fmt.Errorf("%s %w within %s", p.Component, controlplane.ErrNotStarted, m.Serve), err)
 				return noderun.WithLogs(ctx, err, n, p)
 			}
 			task.Wait(ctx, 200*time.Millisecond)

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/backup/inventory"
-	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/task"
@@ -22,71 +21,48 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
-	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 )
 
-// Options control how a plan is carried out. They are not stored in the plan, so a
-// resumed run can have different ones.
-type Options struct {
-	Timeout    time.Duration     `setting:"timeout"`     // how long to wait for the API server
-	NoRollback bool              `setting:"no-rollback"` // do not roll back a run that fails
-	More       settings.Settings // settings without a field of their own here, such as More.Sync
-	Progress   Progress
-	FS         durable.FS
-}
-
-// work returns the options for the machine.
-func (o Options) work() noderun.Options {
-	return settings.With(noderun.Options{Progress: o.Progress, FS: o.FS}, o)
-}
-
-// Progress receives the steps of a run and the progress of the restore. It must not be nil.
-type Progress interface {
-	workflow.Progress
-	restore.Progress
-}
-
 // Run carries out the plan as a new run in folder. If a step fails before the API server is ready, Run
 // undoes all steps.
-func Run(ctx context.Context, folder *journal.Folder, plan *Plan, o Options) (*journal.Run, error) {
+func Run(ctx context.Context, folder *journal.Folder, plan *Plan, o noderun.Options) (*journal.Run, error) {
 	text, err := plan.Encode()
 	if err != nil {
 		return nil, err
 	}
-	return noderun.Begin(ctx, folder, text, o.work(), o.prepare)
+	return noderun.Begin(ctx, folder, text, o, prepare)
 }
 
 // Resume continues an interrupted run, or its rollback.
-func Resume(ctx context.Context, run *journal.Run, o Options) error {
-	return noderun.Resume(ctx, run, o.work(), o.prepare)
+func Resume(ctx context.Context, run *journal.Run, o noderun.Options) error {
+	return noderun.Resume(ctx, run, o, prepare)
 }
 
 // Rollback undoes a run. It returns workflow.ErrCommitted if the API server has been ready.
-func Rollback(ctx context.Context, run *journal.Run, o Options) error {
-	return noderun.Rollback(ctx, run, o.work(), o.prepare)
+func Rollback(ctx context.Context, run *journal.Run, o noderun.Options) error {
+	return noderun.Rollback(ctx, run, o, prepare)
 }
 
 // machine carries out a plan on this machine.
 type machine struct {
 	*noderun.Machine
-	options Options
-	plan    *Plan
-	host    kubeadm.Node
+	plan *Plan
+	host kubeadm.Node
 }
 
-func (o Options) prepare(run *journal.Run, work noderun.Options) (*noderun.Machine, error) {
+func prepare(run *journal.Run, o noderun.Options) (*noderun.Machine, error) {
 	plan, err := Decode(run.Plan())
 	if err != nil {
 		return nil, err
 	}
-	work.Kubeconfigs = kubeadm.Node{}.AdminConfigs()     // of the new cluster
+	o.Kubeconfigs = kubeadm.Node{}.AdminConfigs()        // of the new cluster
 	if info, err := os.Stat(plan.Snapshot); err == nil { // a join has no snapshot
-		work.Timeout = work.TimeoutFor(info.Size())
+		o.Serve = o.ServeFor(info.Size())
 	}
-	m := &machine{options: o, plan: plan, Machine: &noderun.Machine{
-		Options: work, Run: run, Server: plan.apiServer(), Committed: "the rebuilt cluster is already in use",
+	m := &machine{plan: plan, Machine: &noderun.Machine{
+		Options: o, Run: run, Server: plan.apiServer(), Committed: "the rebuilt cluster is already in use",
 	}}
 	m.Phases = m.phases()
 	return m.Machine, nil
@@ -172,7 +148,7 @@ func (m *machine) restore(ctx context.Context) error {
 
 	_, err = restore.Run(ctx, restore.Config{
 		Path: m.plan.Snapshot, Cluster: cluster, Targets: []restore.Target{target}, ExpectSHA256: m.plan.SHA256,
-		Bump: restore.Bump{Mode: restore.BumpAuto}, MarkCompacted: true, Progress: m.options.Progress, FS: m.FS,
+		Bump: restore.Bump{Mode: restore.BumpAuto}, MarkCompacted: true, Progress: m.Progress, FS: m.FS,
 	})
 	if err != nil {
 		return err
@@ -276,7 +252,7 @@ func (m *machine) reset(ctx context.Context) error {
 // waitPodsStopped waits until no control-plane pod is running. The kubelet may still have been starting
 // some when their manifests were removed.
 func (m *machine) waitPodsStopped(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, m.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, m.Serve)
 	defer cancel()
 
 	runtime, err := m.dialRuntime()

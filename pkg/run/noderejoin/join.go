@@ -172,7 +172,7 @@ func (m *machine) allowForData(ctx context.Context) {
 		return
 	}
 	_ = m.plan.cluster(m.Etcd).Ask(ctx, func(_ context.Context, v noderun.ClusterView) error {
-		m.Timeout = m.TimeoutFor(v.Via.DBSize)
+		m.Serve = m.ServeFor(v.Via.DBSize)
 		m.sized = true
 		return nil
 	})

@@ -52,7 +52,7 @@ func newMachine(t *testing.T, c *etcdtest.Cluster, e *etcdtest.Member, mode node
 		Node: noderun.Part{Member: e.Name, Mode: mode, OldData: e.DataDir, NewData: e.DataDir + "-new"},
 	}
 	config := etcdclient.Config{Endpoints: []string{e.ClientURL}, RequestTimeout: 10 * time.Second}
-	m := &machine{Machine: &noderun.Machine{Part: &plan.Node, Etcd: config, Options: noderun.Options{Settings: settings.Settings{Timeout: time.Minute, Sync: time.Minute}}}, plan: plan}
+	m := &machine{Machine: &noderun.Machine{Part: &plan.Node, Etcd: config, Options: noderun.Options{Settings: settings.Settings{Serve: time.Minute, Sync: time.Minute}}}, plan: plan}
 	m.Old = &controlplane.Node{Runtime: kubelettest.Frozen{}}
 	kit.Must(t, m.retry(t.Context(), func(_ context.Context, v noderun.ClusterView) error {
 		plan.ClusterID = notation.IDField(v.Via.ClusterID)
@@ -269,10 +269,10 @@ func TestLargeDatabaseGetsMoreTime(t *testing.T) {
 		kit.Must(t, err)
 	}
 	m := &machine{Machine: new(noderun.Machine), plan: &Plan{Endpoints: client.Endpoints()}}
-	m.Timeout, m.Etcd.RequestTimeout = 3*time.Minute, time.Minute
+	m.Serve, m.Etcd.RequestTimeout = 3*time.Minute, time.Minute
 	for range 2 {
-		if m.allowForData(t.Context()); m.Timeout != 4*time.Minute {
-			t.Errorf("the limit is %s", m.Timeout)
+		if m.allowForData(t.Context()); m.Serve != 4*time.Minute {
+			t.Errorf("the limit is %s", m.Serve)
 		}
 	}
 }

@@ -46,7 +46,7 @@ func (m *machine) awaitServing(ctx context.Context, peer *http.Client, restart f
 		}
 	}()
 
-	err := m.WaitEtcd(first, m.Timeout, m.serves)
+	err := m.WaitEtcd(first, m.Serve, m.serves)
 	if err == nil || !errors.Is(context.Cause(first), errPublishMissed) {
 		return err
 	}
@@ -54,7 +54,7 @@ func (m *machine) awaitServing(ctx context.Context, peer *http.Client, restart f
 	if err := restart(ctx); err != nil {
 		return err
 	}
-	return m.WaitEtcd(ctx, m.Timeout, m.serves)
+	return m.WaitEtcd(ctx, m.Serve, m.serves)
 }
 
 // peerClient returns a client for the peer port of the node's etcd, or nil if its certificates cannot be read. The rejoin

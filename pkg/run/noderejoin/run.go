@@ -3,39 +3,17 @@ package noderejoin
 import (
 	"context"
 	"fmt"
-	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
-	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
 )
 
-// Options control how a plan is carried out. They are not stored in the plan, so a resumed run can have
-// different ones.
-type Options struct {
-	Kubeconfigs []string `setting:"kubeconfigs"` // files with credentials for this node's API server; default: kubeadm's
-
-	Grace      time.Duration     `setting:"grace-period"` // from SIGTERM to SIGKILL, for each container
-	Timeout    time.Duration     `setting:"timeout"`      // how long to wait for the start of etcd, and for the API server
-	Sync       time.Duration     `setting:"sync-timeout"` // how long to wait until etcd has copied all data of the cluster
-	NoRollback bool              `setting:"no-rollback"`  // do not roll back a run that fails
-	More       settings.Settings // settings without a field of their own here, such as More.Sync
-	Progress   workflow.Progress
-	FS         durable.FS
-}
-
-// work returns the options for the machine.
-func (o Options) work() noderun.Options {
-	return settings.With(noderun.Options{Progress: o.Progress, FS: o.FS}, o)
-}
-
 // Run carries out a plan as a new run in folder. If a step fails before the member is a voter, all steps
 // are undone.
-func Run(ctx context.Context, folder *journal.Folder, plan *Plan, o Options) (*journal.Run, error) {
+func Run(ctx context.Context, folder *journal.Folder, plan *Plan, o noderun.Options) (*journal.Run, error) {
 	fresh := plan.Node.NewData
 	if plan.Aside != "" {
 		fresh = plan.Aside
@@ -50,24 +28,24 @@ func Run(ctx context.Context, folder *journal.Folder, plan *Plan, o Options) (*j
 	if err != nil {
 		return nil, err
 	}
-	return noderun.Begin(ctx, folder, text, o.work(), prepare)
+	return noderun.Begin(ctx, folder, text, o, prepare)
 }
 
 // Resume continues an interrupted run, or its rollback.
-func Resume(ctx context.Context, run *journal.Run, o Options) error {
-	return noderun.Resume(ctx, run, o.work(), prepare)
+func Resume(ctx context.Context, run *journal.Run, o noderun.Options) error {
+	return noderun.Resume(ctx, run, o, prepare)
 }
 
 // Rollback undoes a run. It returns workflow.ErrCommitted after the member has become a voter.
-func Rollback(ctx context.Context, run *journal.Run, o Options) error {
-	return noderun.Rollback(ctx, run, o.work(), prepare)
+func Rollback(ctx context.Context, run *journal.Run, o noderun.Options) error {
+	return noderun.Rollback(ctx, run, o, prepare)
 }
 
 // machine carries out a plan on this node.
 type machine struct {
 	*noderun.Machine
 	plan  *Plan
-	sized bool // Timeout allows for the size of the data
+	sized bool // Serve allows for the size of the data
 
 	noLearner   bool // it is certain that the run has not added a learner
 	etcdWasDown bool // it is certain that the old etcd did not serve when it was disabled

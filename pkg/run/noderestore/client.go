@@ -47,7 +47,7 @@ func (m *machine) awaitCommit(ctx context.Context) error {
 		peers = append(peers, member.PeerURLs[0])
 	}
 
-	limited, cancel := context.WithTimeout(ctx, m.options.Meet+m.Timeout+m.options.Straggler)
+	limited, cancel := context.WithTimeout(ctx, m.Meet+m.Serve+m.Straggler)
 	defer cancel()
 
 	stopped := map[string]bool{} // peers whose old etcd has stopped

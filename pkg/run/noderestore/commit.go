@@ -55,7 +55,7 @@ func (m *machine) commitServed(ctx context.Context) error {
 
 // commit claims the key until etcd answers. An attempt whose answer was lost does no harm, because the first value stays.
 func (m *machine) commit(ctx context.Context) error {
-	return m.WaitEtcd(ctx, m.Timeout, m.abortWithOthers(func(ctx context.Context) error {
+	return m.WaitEtcd(ctx, m.Serve, m.abortWithOthers(func(ctx context.Context) error {
 		value, err := m.claim(ctx, m.Etcd.Endpoints[0], committed)
 		if err == nil && value != committed {
 			err = fmt.Errorf("%w: the key %s contains %q", ErrAborted, m.key(), value)
@@ -161,7 +161,7 @@ func (m *machine) loggedIn(endpoints ...string) etcdclient.Config {
 
 // unlock lets all clients access the data of the new cluster.
 func (m *machine) unlock(ctx context.Context) error {
-	return m.WaitEtcd(ctx, m.Timeout, func(ctx context.Context) (err error) {
+	return m.WaitEtcd(ctx, m.Serve, func(ctx context.Context) (err error) {
 		for _, endpoint := range m.endpoints() {
 			if err = m.unlockAt(ctx, endpoint); err == nil {
 				return nil
@@ -342,7 +342,7 @@ func (m *machine) vote(ctx context.Context, noCommit bool) error {
 				if value == "" {
 					value = m.claimAt(limited, m.clientURLs()[i:i+1], aborted)
 				}
-			case slices.Contains(m.options.RolledBack, e.names[i]), m.inOldCluster(a): // it has rolled back already
+			case slices.Contains(m.RolledBack, e.names[i]), m.inOldCluster(a): // it has rolled back already
 				votes++
 			case e.follows(a) && a.State.Aborted && a.State.NoCommit:
 				votes++

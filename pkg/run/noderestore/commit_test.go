@@ -358,7 +358,7 @@ func TestNoQuorum(t *testing.T) {
 	p := newStoppedCluster(t)
 	one, other, dead := p.nodes[0], p.nodes[1], p.nodes[2]
 	for _, g := range p.nodes {
-		g.voteTimeout, g.announceTimeout, g.Timeout = 2*time.Second, time.Second, 3*time.Second
+		g.voteTimeout, g.announceTimeout, g.Serve = 2*time.Second, time.Second, 3*time.Second
 		kit.Must(t, errors.Join(g.Run.Intent("stop/manifests"), g.Run.Done("stop/manifests"), g.Run.Intent("stop/others"), g.Run.Done("stop/others")))
 	}
 	err := one.runPhases(withTimeout(t))
@@ -381,7 +381,7 @@ func TestNoQuorum(t *testing.T) {
 	})
 	t.Run("the user asserts that both are rolled back", func(t *testing.T) {
 		dead.restart(t)
-		dead.options.RolledBack = []string{one.Part.Member, other.Part.Member}
+		dead.RolledBack = []string{one.Part.Member, other.Part.Member}
 		kit.Must(t, workflow.Rollback(withTimeout(t), dead.Run, dead.phases(), nil))
 	})
 }
@@ -394,11 +394,11 @@ func TestUnsettledGoesForward(t *testing.T) {
 	for _, g := range p.nodes {
 		kit.Must(t, errors.Join(g.Run.Intent("stop/manifests"), g.Run.Done("stop/manifests"), g.Run.Intent("stop/others"), g.Run.Done("stop/others")))
 	}
-	one.voteTimeout, one.Timeout = time.Second, 2*time.Second
+	one.voteTimeout, one.Serve = time.Second, 2*time.Second
 	if err := one.runPhases(withTimeout(t)); !errors.Is(err, ErrUnsettled) {
 		t.Fatal(err)
 	}
-	one.Timeout = time.Minute
+	one.Serve = time.Minute
 	one.restart(t)
 	requireErrs(t, same(nil, 3), onAll(p.nodes, func(g *testNode) error { return g.runPhases(withTimeout(t)) }))
 }

@@ -252,7 +252,7 @@ func TestDecide(t *testing.T) {
 	folder, err := journal.Open(filepath.Join(t.TempDir(), "runs"), journal.Options{})
 	kit.Must(t, err)
 	defer folder.Close()
-	if run, err := Run(t.Context(), folder, NewPlan(d, basis.Now), Options{}); run != nil || !errors.Is(err, ErrPlan) {
+	if run, err := Run(t.Context(), folder, NewPlan(d, basis.Now), noderun.Options{}); run != nil || !errors.Is(err, ErrPlan) {
 		t.Errorf("a decision was accepted as a plan: %v, %v", run, err)
 	}
 }

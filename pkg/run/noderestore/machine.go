@@ -5,50 +5,16 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
-	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/rendezvous"
-	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
-	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 )
-
-// Options control how a plan is carried out. They are not stored in the plan, so a resumed run can have
-// different ones.
-type Options struct {
-	// Kubeconfigs are files with credentials for this node's API server. The first one that the server
-	// accepts is used. Default: kubeadm's files for administrators.
-	Kubeconfigs []string `setting:"kubeconfigs"`
-
-	Grace      time.Duration     `setting:"grace-period"`      // from SIGTERM to SIGKILL, for each container
-	Timeout    time.Duration     `setting:"timeout"`           // how long to wait for etcd, and for the API server
-	Meet       time.Duration     `setting:"meet-timeout"`      // how long to wait until the other nodes have stopped, too
-	Straggler  time.Duration     `setting:"straggler-timeout"` // how long to wait for the last members after the new cluster has a quorum
-	NoRollback bool              `setting:"no-rollback"`       // do not roll back a run that fails
-	More       settings.Settings // settings without a field of their own here, such as More.Sync
-	RolledBack []string          // other members that have rolled back or are destroyed, as the user asserts
-	Progress   Progress
-	FS         durable.FS
-}
-
-// work returns the options for the machine.
-func (o Options) work() noderun.Options {
-	return settings.With(noderun.Options{Progress: o.Progress, FS: o.FS}, o)
-}
-
-// Progress receives the steps of a run and the progress of the restore. It must not be nil.
-type Progress interface {
-	workflow.Progress
-	restore.Progress
-}
 
 // machine carries out a plan on this node.
 type machine struct {
 	*noderun.Machine
-	options Options
-	plan    *Plan
+	plan *Plan
 
 	meetingPlace func() (address string, files rendezvous.Files, err error) // returns the address where this node's etcd listens for peers, and its certificates
 
@@ -66,8 +32,8 @@ type machine struct {
 }
 
 // prepare returns the machine for a run. noderun calls it when a run begins, is resumed or is rolled back.
-func (o Options) prepare(run *journal.Run, work noderun.Options) (*noderun.Machine, error) {
-	m, err := open(run, o, work)
+func prepare(run *journal.Run, o noderun.Options) (*noderun.Machine, error) {
+	m, err := open(run, o)
 	if err != nil {
 		return nil, err
 	}
@@ -76,22 +42,22 @@ func (o Options) prepare(run *journal.Run, work noderun.Options) (*noderun.Machi
 }
 
 // open reads the facts that a run needs from the node. Close the machine.
-func open(run *journal.Run, o Options, work noderun.Options) (*machine, error) {
+func open(run *journal.Run, o noderun.Options) (*machine, error) {
 	plan, err := Decode(run.Plan())
 	if err != nil {
 		return nil, err
 	}
 
-	shared, err := noderun.Open(run, &plan.Node, work)
+	shared, err := noderun.Open(run, &plan.Node, o)
 	if err != nil {
 		return nil, err
 	}
-	shared.Timeout = shared.TimeoutFor(plan.Decision.Snapshot.Size)
+	shared.Serve = shared.ServeFor(plan.Decision.Snapshot.Size)
 	shared.Committed = "the new data is being served"
 	shared.WayBack = new(wayBack(plan, run.Name))
 
 	m := &machine{
-		Machine: shared, options: o, plan: plan,
+		Machine: shared, plan: plan,
 		publishedURLs: map[string]string{}, announceTimeout: announceTimeout, voteTimeout: voteTimeout, turnTimeout: turnTimeout, rollingBack: map[string]bool{}, resumedRollback: run.State().GoingBack,
 	}
 	if m.Part.Mode == noderun.ModeSwap && len(m.Part.Replacements) == 0 {

@@ -94,7 +94,7 @@ func (m *machine) findClientURLs(ctx context.Context) error {
 // resumed on their nodes. It returns earlier if another node commits or rolls back.
 func (m *machine) waitMembers(ctx context.Context) error {
 	var since time.Time // when the new cluster got a quorum
-	return m.WaitEtcd(ctx, m.Timeout+m.Straggler, m.abortWithOthers(func(ctx context.Context) error {
+	return m.WaitEtcd(ctx, m.Serve+m.Straggler, m.abortWithOthers(func(ctx context.Context) error {
 		missing, err := m.findMissing(ctx)
 		switch {
 		case err != nil:

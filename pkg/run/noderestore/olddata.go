@@ -35,8 +35,8 @@ func wayBack(plan *Plan, run string) hint.Command {
 
 // Abandon ends a committed run that cannot be finished, so that another run can begin. It moves all
 // manifests back into the kubelet's directory, and unlocks the data if the new cluster answers.
-func Abandon(run *journal.Run, o Options) error {
-	m, err := open(run, o, o.work())
+func Abandon(run *journal.Run, o noderun.Options) error {
+	m, err := open(run, o)
 	if err != nil {
 		return err
 	}

@@ -128,7 +128,7 @@ const patience = 5 * time.Minute
 func (g *testNode) bePatient() {
 	g.Etcd.DialTimeout = 10 * time.Second
 	g.Etcd.RequestTimeout = 10 * time.Second // a request that is lost in an election is repeated after it
-	g.Timeout = patience
+	g.Serve = patience
 	g.Meet = patience
 }
 

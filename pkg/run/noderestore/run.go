@@ -19,7 +19,7 @@ import (
 
 // Run carries out a plan as a new run in folder. If a step fails before the commit point, all steps are
 // undone. See workflow.Run for the errors.
-func Run(ctx context.Context, folder *journal.Folder, plan *Plan, o Options) (*journal.Run, error) {
+func Run(ctx context.Context, folder *journal.Folder, plan *Plan, o noderun.Options) (*journal.Run, error) {
 	if plan.Node.Empty() {
 		return nil, fmt.Errorf("%w: it has no part for a node", ErrPlan)
 	}
@@ -30,7 +30,7 @@ func Run(ctx context.Context, folder *journal.Folder, plan *Plan, o Options) (*j
 	if err != nil {
 		return nil, err
 	}
-	return noderun.Begin(ctx, folder, text, o.work(), o.prepare)
+	return noderun.Begin(ctx, folder, text, o, prepare)
 }
 
 // checkTargets checks that the new directories do not exist. A run treats data of the plan's cluster as the
@@ -53,13 +53,13 @@ func checkTargets(p *noderun.Part) error {
 }
 
 // Resume continues an interrupted run, or its rollback.
-func Resume(ctx context.Context, run *journal.Run, o Options) error {
-	return noderun.Resume(ctx, run, o.work(), o.prepare)
+func Resume(ctx context.Context, run *journal.Run, o noderun.Options) error {
+	return noderun.Resume(ctx, run, o, prepare)
 }
 
 // Rollback undoes a run. It returns workflow.ErrCommitted after the commit point.
-func Rollback(ctx context.Context, run *journal.Run, o Options) error {
-	return noderun.Rollback(ctx, run, o.work(), o.prepare)
+func Rollback(ctx context.Context, run *journal.Run, o noderun.Options) error {
+	return noderun.Rollback(ctx, run, o, prepare)
 }
 
 // phases returns all steps of a restore in order. The journal identifies them by their names, which must

@@ -33,7 +33,7 @@ func TestRunThatCannotBegin(t *testing.T) {
 	kit.Must(t, err)
 	defer folder.Close()
 	for range 2 {
-		run, err := Run(t.Context(), folder, plan, Options{Progress: quiet{}})
+		run, err := Run(t.Context(), folder, plan, noderun.Options{Progress: quiet{}})
 		if err == nil || run == nil {
 			t.Fatalf("got %v, %v", run, err)
 		}
@@ -54,7 +54,7 @@ func TestRollbackOfNothing(t *testing.T) {
 	w := newWorld(t, "kubeadm-1.37.yaml", single)
 	m := w.machine(t, w.plan(t, noderun.ModeManifest))
 	kit.Must(t, os.RemoveAll(w.path("/etc")))
-	kit.Must(t, Rollback(t.Context(), m.Run, Options{Progress: quiet{}}))
+	kit.Must(t, Rollback(t.Context(), m.Run, noderun.Options{Progress: quiet{}}))
 	if state := m.Run.State(); state.Outcome != journal.RolledBack {
 		t.Errorf("%+v", state)
 	}
@@ -72,7 +72,7 @@ func TestRunTwice(t *testing.T) {
 		folder, err := journal.Open(filepath.Join(t.TempDir(), "runs"), journal.Options{})
 		kit.Must(t, err)
 		defer folder.Close()
-		if run, err := Run(t.Context(), folder, plan, Options{Progress: quiet{}}); run != nil || !errors.Is(err, restore.ErrTarget) {
+		if run, err := Run(t.Context(), folder, plan, noderun.Options{Progress: quiet{}}); run != nil || !errors.Is(err, restore.ErrTarget) {
 			t.Errorf("%s: got %v, %v", manifest, run, err)
 		}
 		if diff := cmp.Diff(before, tree(t, w.dir)); diff != "" {
@@ -87,8 +87,8 @@ func TestFinished(t *testing.T) {
 	m := newWorld(t, "kubeadm-1.37.yaml", single).machine(t, &Plan{})
 	kit.Must(t, errors.Join(m.Run.Intent("a/b"), m.Run.Undoing("a/b"), m.Run.Undone("a/b"), m.Run.Finish(journal.RolledBack)))
 	for name, do := range map[string]func() error{
-		"resume":   func() error { return Resume(t.Context(), m.Run, Options{}) },
-		"rollback": func() error { return Rollback(t.Context(), m.Run, Options{}) },
+		"resume":   func() error { return Resume(t.Context(), m.Run, noderun.Options{}) },
+		"rollback": func() error { return Rollback(t.Context(), m.Run, noderun.Options{}) },
 	} {
 		if err := do(); !errors.Is(err, noderun.ErrFinished) || !strings.Contains(err.Error(), "rolled back") {
 			t.Errorf("%s: %v", name, err)

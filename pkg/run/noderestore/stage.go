@@ -44,7 +44,7 @@ func (m *machine) stage(ctx context.Context) error {
 		Bump:          restore.Bump{Mode: restore.BumpBy, By: d.Proof.Bump},
 		MarkCompacted: true, Lock: true,
 		TargetVersion: d.TargetVersion,
-		Progress:      m.options.Progress, FS: m.FS,
+		Progress:      m.Progress, FS: m.FS,
 	})
 	endLowPriority()
 	if err != nil {

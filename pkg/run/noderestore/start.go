@@ -36,7 +36,7 @@ func (m *machine) startEtcd(ctx context.Context) error {
 		return err
 	}
 
-	if err := m.WaitEtcd(ctx, m.Timeout, m.abortWithOthers(m.restoredHere)); err != nil {
+	if err := m.WaitEtcd(ctx, m.Serve, m.abortWithOthers(m.restoredHere)); err != nil {
 		return err
 	}
 	return m.ClientsOut() // check again, because the wait may have taken long
@@ -102,7 +102,7 @@ var ErrNotCompacted = errors.New("the old history is still served")
 func (m *machine) checkRevision(ctx context.Context) error {
 	if m.runsEtcd() {
 		// The API servers have just started, so etcd may answer late, or elect another leader.
-		err := m.WaitEtcd(ctx, m.Timeout, func(ctx context.Context) error {
+		err := m.WaitEtcd(ctx, m.Serve, func(ctx context.Context) error {
 			_, err := m.findMissing(ctx)
 			return err
 		})
@@ -129,7 +129,7 @@ func (m *machine) checkRevision(ctx context.Context) error {
 func (m *machine) checkWatches(ctx context.Context) error {
 	last := m.plan.Decision.Proof.Highest
 	var compacted bool
-	err := m.WaitEtcd(ctx, m.Timeout, func(ctx context.Context) error { // the node may have rebooted since the last step
+	err := m.WaitEtcd(ctx, m.Serve, func(ctx context.Context) error { // the node may have rebooted since the last step
 		client, endpoint, err := m.DialEtcd(ctx)
 		if err != nil {
 			return err

@@ -182,8 +182,8 @@ func (w *world) machine(t *testing.T, plan *Plan) *machine {
 // bare returns a machine with a plan and no run.
 func bare(plan *Plan) *machine {
 	m := &machine{
-		Machine: &noderun.Machine{Part: &plan.Node, Options: noderun.Options{Progress: quiet{}, Settings: settings.Settings{Timeout: time.Minute, Meet: time.Minute, Straggler: time.Minute}}},
-		options: Options{Progress: quiet{}}, plan: plan,
+		Machine:       &noderun.Machine{Part: &plan.Node, Options: noderun.Options{Progress: quiet{}, Settings: settings.Settings{Serve: time.Minute, Meet: time.Minute, Straggler: time.Minute}}},
+		plan:          plan,
 		publishedURLs: map[string]string{}, rollingBack: map[string]bool{}, announceTimeout: announceTimeout, voteTimeout: voteTimeout,
 	}
 	m.Old = &controlplane.Node{Folder: m.Part.Folder, Parked: m.Part.Parked, Runtime: kubelettest.Frozen{}, PodDirs: filepath.Join(m.Part.Folder, "none")}

@@ -15,16 +15,24 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
+	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
 )
 
-// Options control how a plan is carried out. They are not stored in the plan, so a resumed run can have
-// different ones.
+// Options control how a plan is carried out on this node.
 type Options struct {
 	settings.Settings
-	Progress workflow.Progress
-	FS       durable.FS
+	Kubeconfigs []string // files with credentials for this node's API server, which are tried in order; nil: kubeadm's
+	RolledBack  []string // for the rollback of a restore: other members that have rolled back or are destroyed, as the user asserts
+	Progress    Progress
+	FS          durable.FS
+}
+
+// Progress receives the steps of a run and the progress of the restore. It must not be nil.
+type Progress interface {
+	workflow.Progress
+	restore.Progress
 }
 
 // Machine is the node that a run changes.
@@ -154,9 +162,9 @@ func (m *Machine) api() apiserver.Access {
 }
 
 // AskAPI calls ask with a client for the node's own API server as soon as that is ready, and again if it restarts.
-// The context of ask ends after m.Timeout.
+// The context of ask ends after m.Serve.
 func (m *Machine) AskAPI(ctx context.Context, ask func(*apiserver.Client, context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, m.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, m.Serve)
 	defer cancel()
 	return m.api().AskReady(ctx, ask)
 }

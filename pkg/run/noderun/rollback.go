@@ -84,7 +84,7 @@ const minRollbackTimeout = 3 * time.Minute
 // them, and even if it cannot stop them first. So the control plane returns by itself as soon as it can. Then it waits
 // until the servers are ready that were ready when the plan was made.
 func (m *Machine) ServeAgain(ctx context.Context, r Return) error {
-	m.Timeout = max(m.Timeout, minRollbackTimeout)
+	m.Serve = max(m.Serve, minRollbackTimeout)
 	recreated := m.recreateManifests()
 	halted := m.All().Each(ctx, Component.HaltDisabled) // only so that the kubelet starts them without a delay
 	if err := ctx.Err(); err != nil {
@@ -131,7 +131,7 @@ func (m *Machine) waitOld(ctx context.Context, leaderless func(context.Context) 
 	}
 
 	if runsEtcd && m.checkEtcdClient(ctx) == nil { // without certificates, only the API server shows that etcd serves
-		err := m.WaitEtcd(ctx, m.Timeout, m.hasLeader)
+		err := m.WaitEtcd(ctx, m.Serve, m.hasLeader)
 		if err != nil && ctx.Err() == nil && leaderless(ctx) {
 			return nil
 		}

@@ -149,7 +149,7 @@ func (m *Machine) StartClients(ctx context.Context) error {
 
 	err := m.after(clients[:first]...).Each(ctx, Component.Start)
 	if err == nil {
-		limited, cancel := context.WithTimeout(ctx, min(apiServerLead, m.Timeout))
+		limited, cancel := context.WithTimeout(ctx, min(apiServerLead, m.Serve))
 		defer cancel()
 		_ = m.WaitReady(limited) // a later step reports that it is not ready
 		return rest.Each(ctx, Component.Start)

@@ -37,8 +37,8 @@ func TestWaitEtcd(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			m := newMachine(t)
-			m.Old.Runtime, m.Timeout = tc.runtime, tc.timeout
-			err := m.WaitEtcd(t.Context(), m.Timeout, tc.ask)
+			m.Old.Runtime, m.Serve = tc.runtime, tc.timeout
+			err := m.WaitEtcd(t.Context(), m.Serve, tc.ask)
 			if !errors.Is(err, tc.want) || tc.want != nil && (!errors.Is(err, ErrEtcd) || hint.Of(err) == "") {
 				t.Errorf("got %v, want %v", err, tc.want)
 			}
@@ -47,7 +47,7 @@ func TestWaitEtcd(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	m := newMachine(t)
-	if err := m.WaitEtcd(ctx, m.Timeout, never); !errors.Is(err, context.Canceled) {
+	if err := m.WaitEtcd(ctx, m.Serve, never); !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled: %v", err)
 	}
 }

@@ -17,7 +17,7 @@ const questionTimeout = 500 * time.Millisecond
 // applies. Errors are ignored, because Halt must follow.
 func (m *Machine) KillStrandedAPIServer(ctx context.Context) {
 	isPod := m.Part.Runs(nodesetup.APIServerComponent) && !m.Part.manifest(nodesetup.APIServerComponent).isUnit()
-	if !isPod || !m.stranded || m.Grace != m.DefaultGrace {
+	if !isPod || !m.stranded || m.GraceChosen {
 		return
 	}
 

@@ -31,7 +31,7 @@ func TestKillStrandedAPIServer(t *testing.T) {
 			m := newMachine(t)
 			m.Part.Served = tc.served
 			m.Grace = tc.grace
-			m.DefaultGrace = usual
+			m.GraceChosen = tc.grace != usual
 			kubelet := kubelettest.New(*m.Old)
 			kubelet.MissesRemoval = true
 			kubelet.IgnoresSIGTERM[nodesetup.APIServerComponent] = true

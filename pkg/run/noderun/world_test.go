@@ -48,7 +48,7 @@ func newMachine(t *testing.T) *Machine {
 	t.Helper()
 	part, err := NewPart(t.Context(), newWorld(t, "kubeadm-1.37.yaml").facts, ModeManifest, id, Configured{})
 	kit.Must(t, err)
-	m := &Machine{Part: &part, Run: newRun(t), Options: Options{Settings: settings.Settings{Timeout: time.Minute}}}
+	m := &Machine{Part: &part, Run: newRun(t), Options: Options{Settings: settings.Settings{Serve: time.Minute}}}
 	m.Old = &controlplane.Node{Folder: part.Folder, Parked: part.Parked, Runtime: kubelettest.Frozen{}, PodDirs: t.TempDir()}
 	edited := *m.Old
 	edited.Parked = part.editedFolder()

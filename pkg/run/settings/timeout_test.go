@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestTimeoutFor(t *testing.T) {
+func TestServeFor(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		given time.Duration
@@ -16,7 +16,7 @@ func TestTimeoutFor(t *testing.T) {
 		{serveTimeout, 2 << 30, 11 * time.Minute},
 		{time.Second, 2 << 30, time.Second},
 	} {
-		if got := (Settings{Timeout: tc.given}).TimeoutFor(tc.size); got != tc.want {
+		if got := (Settings{Serve: tc.given}).ServeFor(tc.size); got != tc.want {
 			t.Errorf("%+v: %s", tc, got)
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
+	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
@@ -88,7 +89,7 @@ func runUntilJobs(t *testing.T, plan *clusterrestore.Planned) error {
 	o, _ := saver(t, "")
 	shown := o.NewRunProgress(plan.ID(), plan.Names())
 	defer shown.Close()
-	_, err := plan.Run(t.Context(), runOptions(&o.ClusterOptions, shown, &WorkOptions{}))
+	_, err := plan.Run(t.Context(), runOptions(&o.ClusterOptions, shown, settings.Defaults()))
 	if errors.Is(err, errNoJob) {
 		return nil
 	}

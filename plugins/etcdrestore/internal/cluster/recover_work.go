@@ -8,8 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/spf13/pflag"
-
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/base/task"
@@ -18,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
@@ -62,12 +61,6 @@ func (r *recovering) runProcedure(ctx context.Context, chosen *remedy.Remedy) er
 	return r.proceed(ctx, s, chosen)
 }
 
-// withDefaults returns the options of another command, as they are without flags.
-func withDefaults[Options interface{ AddFlags(*pflag.FlagSet) }](o Options) Options {
-	o.AddFlags(pflag.NewFlagSet("", pflag.ContinueOnError))
-	return o
-}
-
 // own carries out a run that the next recover may continue without a question.
 func (r *recovering) own(s *screen, run string, do func() (ending, error)) error {
 	s.Runs = append(s.Runs, run)
@@ -85,7 +78,7 @@ func (r *recovering) proceed(ctx context.Context, s *screen, chosen *remedy.Reme
 		return err
 	}
 
-	o := &ResumeOptions{r.ClusterOptions, *withDefaults(&WorkOptions{})}
+	o := &ResumeOptions{r.ClusterOptions, settings.Defaults()}
 	d := resuming()
 	if chosen.Kind == remedy.Rollback {
 		d = rollingBack()
@@ -106,11 +99,7 @@ func (r *recovering) rejoin(ctx context.Context, s *screen, chosen *remedy.Remed
 		return err
 	}
 
-	o := withDefaults(&RejoinOptions{ClusterOptions: &cli.ClusterOptions{Options: r.Options}})
-	o.ClusterOptions = &r.ClusterOptions
-	o.IgnorePreflight = r.IgnorePreflight
-	o.Mode = r.Mode
-	o.plane = r.latest
+	o := &RejoinOptions{ClusterOptions: &r.ClusterOptions, Mode: r.Mode, Settings: settings.Defaults(), IgnorePreflight: r.IgnorePreflight, plane: r.latest}
 
 	var refusal error // the other nodes still rejoin, because their old data could form a quorum with the refused one
 	for _, name := range chosen.Members {
@@ -224,7 +213,7 @@ func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Reme
 		}
 
 		search.Uploaded = false
-		return r.own(s, plan.report().plan.ID(), func() (ending, error) { return plan.run(ctx, withDefaults(newRunOptions(r.Streams, r.Options)), nil) })
+		return r.own(s, plan.report().plan.ID(), func() (ending, error) { return plan.run(ctx, settings.Defaults(), nil) })
 	})
 }
 

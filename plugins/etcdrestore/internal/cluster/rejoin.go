@@ -68,8 +68,7 @@ type RejoinOptions struct {
 	*cli.ClusterOptions
 	ClusterID string
 	Mode      string
-	Sync      time.Duration     `setting:"sync-timeout"`
-	More      settings.Settings // without a field of their own here
+	Settings  settings.Settings
 	DryRun    bool
 	Yes       bool
 
@@ -85,7 +84,7 @@ func (o *RejoinOptions) AddFlags(fs *pflag.FlagSet) {
 	o.StatefulSet.AddFlags(fs)
 	fs.StringVar(&o.ClusterID, "cluster-id", "", "`ID` of the cluster to join, if the other nodes belong to different clusters")
 	fs.StringVar(&o.Mode, "data-dir-mode", "", "`MODE`: manifest (point etcd.yaml at the new directory) or swap (move the old one away); default: the mode that matches kubeadm's configuration")
-	cli.AddSettings(fs, settings.Rejoin, o)
+	cli.RejoinFlags.Add(fs, &o.Settings)
 	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "with --statefulset: `CHECKS` whose errors are ignored, or all")
 	fs.BoolVar(&o.DryRun, "dry-run", false, "only show what would be done")
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
@@ -163,7 +162,7 @@ func (o *RejoinOptions) rejoin(ctx context.Context, f *fleet.Fleet, name string)
 
 func (onHosts) planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, name string) (*plannedRejoin, error) {
 	plan, err := rejoin.NewPlan(ctx, f, rejoin.Request{
-		Node: name, ClusterID: o.ClusterID, Mode: o.Mode, Reconnect: o.Sync, Settings: o, Plane: o.plane, StartKubelet: o.startKubelet,
+		Node: name, ClusterID: o.ClusterID, Mode: o.Mode, Reconnect: o.Settings.Sync, Settings: o.Settings, Plane: o.plane, StartKubelet: o.startKubelet,
 	})
 	if err != nil {
 		return nil, err

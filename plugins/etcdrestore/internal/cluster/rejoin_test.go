@@ -26,7 +26,7 @@ func TestRejoinFollow(t *testing.T) {
 	first := `{"record":{"seq":1,"event":"created"}}` + "\n" + `{"record":{"seq":2,"event":"intent","step":"join/etcd"}}` + "\n"
 	for state, want := range map[string]error{"complete": nil, "rolled back": workflow.ErrRolledBack, "unfinished": workflow.ErrStuck} {
 		var out, progress strings.Builder
-		o := &RejoinOptions{ClusterOptions: &cli.ClusterOptions{Options: cli.NewOptions()}, Sync: time.Minute}
+		o := &RejoinOptions{ClusterOptions: &cli.ClusterOptions{Options: cli.NewOptions()}}
 		o.Streams.Out, o.Streams.ErrOut = &out, &progress
 		asked := 0
 		n := &fleettest.Node{Host: "cp3", Answer: func([]string) (any, error) {
@@ -36,7 +36,7 @@ func TestRejoinFollow(t *testing.T) {
 			return first + `{"record":{"seq":3,"event":"done","step":"join/etcd"}}` + "\n" +
 				`{"state":{"name":"r","state":"` + state + `","kind":"RejoinPlan","decisionID":"d","member":"cp3","clusterID":"c1","oldDataDir":"/old","newDataDir":"/new"}}` + "\n", nil
 		}}
-		end, err := (&fleet.Solo{Fleet: cli.Fleet(o.ClusterOptions, nil), Node: n, ID: "d", Reconnect: o.Sync}).Follow(t.Context())
+		end, err := (&fleet.Solo{Fleet: cli.Fleet(o.ClusterOptions, nil), Node: n, ID: "d", Reconnect: time.Minute}).Follow(t.Context())
 		kit.Must(t, err)
 		result, err := finishRejoin(o.ClusterOptions, n, end, false)
 		if err := result.print(o.ClusterOptions, err); !errors.Is(err, want) || want == nil && err != nil {

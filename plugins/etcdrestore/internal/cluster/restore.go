@@ -183,10 +183,10 @@ func confirmRestore(ctx context.Context, o *cli.ClusterOptions, r restoration, y
 	return cli.Confirm(ctx, o.Streams, yes, r.question())
 }
 
-func (r *plannedRestore) run(ctx context.Context, flags any, hooks []hook) (ending, error) {
+func (r *plannedRestore) run(ctx context.Context, s settings.Settings, hooks []hook) (ending, error) {
 	progress := r.cluster.NewRunProgress(r.ID(), r.Names())
 	defer progress.Close()
-	options := runOptions(r.cluster, progress, flags)
+	options := runOptions(r.cluster, progress, s)
 	options.Hooks = &hookRunner{hooks, r.ID(), r.Names(), progress, progress.Hook, progress.Warn}
 	result, err := r.Run(ctx, options)
 	progress.Close()
@@ -196,7 +196,7 @@ func (r *plannedRestore) run(ctx context.Context, flags any, hooks []hook) (endi
 // reachTimeout is the time limit for a node that does not answer before anything is stopped.
 const reachTimeout = time.Minute
 
-// runOptions returns the options for a run, with the settings in flags.
-func runOptions(c *cli.ClusterOptions, p clusterrestore.Progress, flags any) clusterrestore.Options {
-	return settings.With(clusterrestore.Options{Reach: reachTimeout, Hold: settings.Hold, Progress: p, Command: c.Command}, flags)
+// runOptions returns the options for a run.
+func runOptions(c *cli.ClusterOptions, p clusterrestore.Progress, s settings.Settings) clusterrestore.Options {
+	return clusterrestore.Options{Settings: s, Reach: reachTimeout, Progress: p, Command: c.Command}
 }

@@ -126,7 +126,7 @@ func (o *RollbackOptions) toOldData(ctx context.Context, run string) error {
 		if err := confirmRestore(ctx, &o.ClusterOptions, r, o.Yes, withAge(history, run)); err != nil {
 			return err
 		}
-		end, err := r.run(ctx, o, nil)
+		end, err := r.run(ctx, o.Settings, nil)
 		return end.print(&o.ClusterOptions, err)
 	}
 
@@ -184,7 +184,7 @@ func (onHosts) history(ctx context.Context, f *fleet.Fleet) (nodeapi.History, er
 }
 
 func (onHosts) oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, run string) (r clusterrestore.Choices, err error) {
-	plan, err := clusterrestore.AwaitOldDataPlan(ctx, f, run, o.ExcludeNode, o.Timeout)
+	plan, err := clusterrestore.AwaitOldDataPlan(ctx, f, run, o.ExcludeNode, o.Settings.Watch)
 	if err != nil {
 		return r, err
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -90,52 +89,13 @@ const (
 
 func dryRuns() []string { return []string{dryRunNone, dryRunClient, dryRunServer} }
 
-// WorkOptions contains the flags of all commands that start or continue a run.
-type WorkOptions struct {
-	Timeout  time.Duration     `setting:"watch"`
-	Serve    time.Duration     `setting:"timeout"`
-	Grace    time.Duration     `setting:"grace-period"`
-	Meet     time.Duration     `setting:"meet-timeout"`
-	Straggle time.Duration     `setting:"straggler-timeout"`
-	More     settings.Settings // without a field of their own here
-}
-
-// AddFlags adds the flags to fs.
-func (o *WorkOptions) AddFlags(fs *pflag.FlagSet) {
-	cli.AddSettings(fs, settings.Resume, o)
-	passZero(fs, "grace-period")
-}
-
-// passZero lets a flag store the shortest duration instead of 0, which means the default on the way to the nodes.
-func passZero(fs *pflag.FlagSet, name string) {
-	flag := fs.Lookup(name)
-	flag.Value = notZero{flag.Value}
-}
-
-type notZero struct{ pflag.Value }
-
-func (v notZero) Set(text string) error {
-	if err := v.Value.Set(text); err != nil {
-		return err
-	}
-	if v.String() != "0s" {
-		return nil
-	}
-	return v.Value.Set("1ns")
-}
-
-// Validate reports invalid and conflicting flags.
-func (o *WorkOptions) Validate() error { return settings.Validate(settings.Resume, o) }
-
 // RunOptions contains the flags of restore.
 type RunOptions struct {
 	*PlanOptions
-	WorkOptions
-	Yes        bool
-	DryRun     string
-	NoRollback bool          `setting:"no-rollback"`
-	Hold       time.Duration `setting:"hold"`
-	Hooks      []string
+	Settings settings.Settings
+	Yes      bool
+	DryRun   string
+	Hooks    []string
 
 	hooks []hook
 }
@@ -147,8 +107,7 @@ func newRunOptions(streams cli.Streams, opts *cli.Options) *RunOptions {
 // AddFlags adds the flags to fs.
 func (o *RunOptions) AddFlags(fs *pflag.FlagSet) {
 	o.PlanOptions.AddFlags(fs)
-	cli.AddSettings(fs, settings.Run, o)
-	passZero(fs, "grace-period")
+	cli.RestoreFlags.Add(fs, &o.Settings)
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
 	fs.StringVar(&o.DryRun, "dry-run", dryRunNone, "`MODE`: client (make the plan on this machine) or server (run all checks on all nodes); nothing is changed")
 	fs.Lookup("dry-run").NoOptDefVal = dryRunClient
@@ -163,7 +122,7 @@ func (o *RunOptions) Validate() (err error) {
 	if o.hooks, err = parseHooks(o.Hooks); err != nil {
 		return err
 	}
-	return errors.Join(o.PlanOptions.Validate(), settings.Validate(settings.Run, o))
+	return errors.Join(o.PlanOptions.Validate(), cli.RestoreFlags.Validate(o.Settings))
 }
 
 // Run restores the control plane.
@@ -184,7 +143,7 @@ func (o *RunOptions) Run(ctx context.Context) error {
 		if err := confirmRestore(ctx, &o.ClusterOptions, r, o.Yes, ""); err != nil {
 			return err
 		}
-		end, err := r.run(ctx, o, o.hooks)
+		end, err := r.run(ctx, o.Settings, o.hooks)
 		return end.print(&o.ClusterOptions, err)
 	})
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"sync"
 	"testing"
@@ -48,8 +47,6 @@ type realNode struct {
 	once sync.Once
 }
 
-const nodeKubeconfig = "/root/admin.conf"
-
 func newRealNode(t *testing.T, plan []byte, committed bool) *realNode {
 	t.Helper()
 	need.Linux(t)
@@ -82,7 +79,7 @@ func (w *realNode) Leave(ctx context.Context, j transport.Job) error {
 			w.used = s
 			return known
 		})
-		if err = w.command(ctx, io.Discard, append(slices.Clone(j.Args), "--kubeconfig", nodeKubeconfig)); errors.Is(err, known) {
+		if err = w.command(ctx, io.Discard, j.Args); errors.Is(err, known) {
 			err = nil
 		}
 	})
@@ -155,28 +152,28 @@ func TestSettingsArrive(t *testing.T) {
 	run := newRunOptions(options().Streams, options().Options)
 	resumed, rolledBack, rebuilt, rejoined := resume(), resume(), resume(), &RejoinOptions{ClusterOptions: options()}
 	for name, tc := range map[string]struct {
-		command   settings.Command
+		set       *settings.Settings
 		flags     interface{ AddFlags(*pflag.FlagSet) }
 		plan      []byte
 		committed bool
 		do        func(context.Context, *realNode) error
 	}{
-		"run": {settings.Run, run, encoded(nodePlan), false, func(ctx context.Context, w *realNode) error {
+		"run": {&run.Settings, run, encoded(nodePlan), false, func(ctx context.Context, w *realNode) error {
 			plan := &clusterrestore.Plan{APIVersion: clusterrestore.APIVersion, Kind: clusterrestore.Kind, Decision: d, Nodes: map[string]noderun.Part{"cp1": nodePlan.Node}}
 			planned := &clusterrestore.Planned{Plan: plan, Members: clusterrestore.Nodes{"cp1": w}, File: file, Plane: new(topology.ControlPlane)}
-			_, err := (&plannedRestore{Planned: planned, cluster: &run.ClusterOptions, fleet: fleettest.New(w)}).run(ctx, run, nil)
+			_, err := (&plannedRestore{Planned: planned, cluster: &run.ClusterOptions, fleet: fleettest.New(w)}).run(ctx, run.Settings, nil)
 			return err
 		}},
-		"resume": {settings.Resume, resumed, encoded(nodePlan), true, func(ctx context.Context, w *realNode) error {
+		"resume": {&resumed.Settings, resumed, encoded(nodePlan), true, func(ctx context.Context, w *realNode) error {
 			return resumed.workOn(ctx, fleettest.New(w), "", resuming())
 		}},
-		"rollback": {settings.Resume, rolledBack, encoded(nodePlan), false, func(ctx context.Context, w *realNode) error {
+		"rollback": {&rolledBack.Settings, rolledBack, encoded(nodePlan), false, func(ctx context.Context, w *realNode) error {
 			return rolledBack.workOn(ctx, fleettest.New(w), "", rollingBack())
 		}},
-		"resume of a rebuild": {settings.Resume, rebuilt, encoded(rebuild), false, func(ctx context.Context, w *realNode) error {
+		"resume of a rebuild": {&rebuilt.Settings, rebuilt, encoded(rebuild), false, func(ctx context.Context, w *realNode) error {
 			return rebuilt.workOn(ctx, fleettest.New(w), "", resuming())
 		}},
-		"rejoin": {settings.Rejoin, rejoined, encoded(rejoin), false, func(ctx context.Context, w *realNode) error {
+		"rejoin": {&rejoined.Settings, rejoined, encoded(rejoin), false, func(ctx context.Context, w *realNode) error {
 			return rejoined.rejoin(ctx, fleettest.New(w), "cp1")
 		}},
 	} {
@@ -184,75 +181,42 @@ func TestSettingsArrive(t *testing.T) {
 			t.Parallel()
 			fs := pflag.NewFlagSet("", pflag.ContinueOnError)
 			tc.flags.AddFlags(fs)
-			flags := 0
-			for i, f := range settings.Flags(tc.command) {
-				switch f.Setting {
-				case "watch": // only for this command
-				case "hold": // in the node's plan
-				default:
-					flags++
+			given := map[string]string{
+				"watch-timeout": "1h", "serve-timeout": "2h", "meet-timeout": "3h", "straggler-timeout": "4h", "sync-timeout": "5h", "hold": "6h",
+				"no-rollback": "true", "grace-period": "0", // the node must not take 0 for its default
+			}
+			for flag, value := range given {
+				if fs.Lookup(flag) == nil {
+					continue
 				}
-				value := "true"
-				if d, is := f.Default.(time.Duration); is {
-					value = (d + time.Duration(i+1)*time.Hour).String()
+				before := *tc.set
+				kit.Must(t, fs.Set(flag, value))
+				if *tc.set == before {
+					t.Errorf("--%s changes no setting", flag)
 				}
-				kit.Must(t, fs.Set(f.Name, value))
 			}
 			w := newRealNode(t, tc.plan, tc.committed)
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute) // without a job, the node never reports an end
 			defer cancel()
 			err := tc.do(ctx, w)
 			t.Logf("%v: %q", err, w.args)
-			if name == "run" && !slices.Contains(w.args, "--hold="+run.Hold.String()) {
-				t.Errorf("--hold is not %s", run.Hold)
-			}
-			want := settings.With(settings.Settings{Kubeconfigs: []string{nodeKubeconfig}}, tc.flags)
-			compared := -1 // without the kubeconfig
-			for field, value := range reflect.ValueOf(want).Fields() {
-				if value.IsZero() {
-					continue
-				}
-				compared++
-				if got := reflect.ValueOf(w.used).FieldByIndex(field.Index); !reflect.DeepEqual(got.Interface(), value.Interface()) {
-					t.Errorf("%s is %v, not %v", field.Name, got, value)
-				}
-			}
-			if compared != flags {
-				t.Errorf("%d of %d settings are compared", compared, flags)
+			if w.used != *tc.set {
+				t.Errorf("the node uses %+v, not %+v", w.used, *tc.set)
 			}
 		})
 	}
 }
 
-// A grace period of 0 also arrives at the node, which would otherwise use its default.
-func TestZeroArrives(t *testing.T) {
-	t.Parallel()
-	for name, o := range map[string]interface{ AddFlags(*pflag.FlagSet) }{"run": newRunOptions(cli.Streams{}, cli.NewOptions()), "resume": new(WorkOptions)} {
-		fs := pflag.NewFlagSet("", pflag.ContinueOnError)
-		o.AddFlags(fs)
-		kit.Must(t, fs.Parse([]string{"--grace-period=0"}))
-		if args := settings.Arguments(settings.NodeRun, settings.With(clusterrestore.Options{}, o)); !slices.Contains(args, "--grace-period=1ns") {
-			t.Errorf("%s: got %q", name, args)
-		}
-	}
-}
-
-// A node distinguishes the default grace period from the same value on the command line.
-func TestChosenGraceArrives(t *testing.T) {
+// The default grace period is distinguished from the same value on the command line.
+func TestChosenGrace(t *testing.T) {
 	t.Parallel()
 	for _, given := range [][]string{nil, {"--grace-period=1s"}, {"--grace-period=2s"}} {
-		workstation := newRunOptions(cli.Streams{}, cli.NewOptions())
+		var s settings.Settings
 		fs := pflag.NewFlagSet("", pflag.ContinueOnError)
-		workstation.AddFlags(fs)
+		cli.RestoreFlags.Add(fs, &s)
 		kit.Must(t, fs.Parse(given))
-
-		var onNode settings.Settings
-		fs = pflag.NewFlagSet("", pflag.ContinueOnError)
-		cli.AddSettings(fs, settings.NodeResume, &onNode)
-		kit.Must(t, fs.Parse(settings.Arguments(settings.NodeResume, settings.With(clusterrestore.Options{}, workstation))))
-
-		if chosen := onNode.Grace != onNode.DefaultGrace; chosen != (given != nil) {
-			t.Errorf("%q: the node has the period %s, and the default %s", given, onNode.Grace, onNode.DefaultGrace)
+		if s.GraceChosen != (given != nil) {
+			t.Errorf("%q: got %+v", given, s)
 		}
 	}
 }

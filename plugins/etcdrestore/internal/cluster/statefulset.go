@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
@@ -47,18 +46,12 @@ func (p plannedSet) question() string {
 	return "Scale " + p.fleet.Set.String() + " to zero and restore?"
 }
 
-func (p plannedSet) run(ctx context.Context, flags any, hooks []hook) (ending, error) {
-	options := setOptions(flags)
+func (p plannedSet) run(ctx context.Context, s settings.Settings, hooks []hook) (ending, error) {
 	announce := func(when string) { p.cluster.Note("hook " + when) }
 	warn := func(err error) { p.cluster.Say("warning: %v", err) }
-	options.Hooks = &hookRunner{hooks, p.ID(), p.Names(), p.cluster.Streams.ErrOut, announce, warn}
-	result, err := p.Run(ctx, options)
+	runner := &hookRunner{hooks, p.ID(), p.Names(), p.cluster.Streams.ErrOut, announce, warn}
+	result, err := p.Run(ctx, setrestore.Options{Settings: s, Hooks: runner})
 	return finishSet(ctx, p.cluster, p.fleet, result, err)
-}
-
-// setOptions returns the options for a run, with the settings in flags.
-func setOptions(flags any) setrestore.Options {
-	return settings.With(setrestore.Options{Serve: 3 * time.Minute, Sync: 30 * time.Minute}, flags)
 }
 
 // finishSet returns the result of a run. If a restore is complete, it checks the members.
@@ -95,7 +88,7 @@ func (inSet) proceed(ctx context.Context, o *ResumeOptions, run string, d direct
 }
 
 func (inSet) workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run string, d direction) (ending, error) {
-	result, err := setrestore.Proceed(ctx, f, run, setOptions(o), d.back)
+	result, err := setrestore.Proceed(ctx, f, run, setrestore.Options{Settings: o.Settings}, d.back)
 	return finishSet(ctx, &o.ClusterOptions, f, result, err)
 }
 
@@ -136,7 +129,7 @@ func (inSet) planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, p
 		return nil, err
 	}
 	run := func() (ending, error) {
-		result, err := plan.Run(ctx, f, setOptions(o))
+		result, err := plan.Run(ctx, f, setrestore.Options{Settings: o.Settings})
 		return finishSet(ctx, o.ClusterOptions, f, result, err)
 	}
 	return &plannedRejoin{id: plan.ID, clusterID: plan.ClusterID, report: setRejoinPlan{plan}, question: "Delete the pod " + pod + " and let it rejoin?", run: run}, nil

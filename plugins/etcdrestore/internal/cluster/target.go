@@ -7,6 +7,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 )
@@ -49,5 +50,5 @@ type restoration interface {
 	report() clusterPlanReport
 	question() string
 	// run restores. flags is a struct with settings.
-	run(ctx context.Context, flags any, hooks []hook) (ending, error)
+	run(ctx context.Context, s settings.Settings, hooks []hook) (ending, error)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -43,7 +43,7 @@ whether the machine could join.`,
 	o.Machine.AddFlags(cmd.Flags())
 	cmd.Flags().StringVar(&o.Network, "network", "", "`CIDR` in which the machines reach each other")
 	cmd.Flags().StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "`CHECKS` of kubeadm whose errors are only warnings, or all")
-	cli.AddSettings(cmd.Flags(), settings.NodeJoin, &o.Work)
+	cli.NodeJoinFlags.Add(cmd.Flags(), &o.Settings)
 	return cmd
 }
 
@@ -53,7 +53,7 @@ type NodeJoinOptions struct {
 	Machine         MachineOptions
 	Network         string
 	IgnorePreflight []string
-	Work            settings.Settings
+	Settings        settings.Settings
 }
 
 // lookOnly prints a plan without the data of the invitation.
@@ -93,7 +93,7 @@ func (o *NodeJoinOptions) Run(ctx context.Context, path string) error {
 		return err
 	}
 	plan.Tainted = invitation.Tainted
-	return o.begin(ctx, o.Work, func(folder *journal.Folder, work noderestore.Options) (*journal.Run, error) {
-		return noderebuild.Run(ctx, folder, plan, rebuildOptions(work))
+	return o.begin(ctx, o.Settings, func(folder *journal.Folder, work noderun.Options) (*journal.Run, error) {
+		return noderebuild.Run(ctx, folder, plan, work)
 	})
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
@@ -58,13 +58,13 @@ or "node rollback". At the end, the command prints how other machines can join.`
 // NodeRebuildOptions contains the flags of node rebuild.
 type NodeRebuildOptions struct {
 	*NodeOptions
-	Source  string
-	Cluster cli.RebuildOptions
-	Machine MachineOptions
-	Work    settings.Settings
-	DryRun  bool
-	Yes     bool
-	Archive string // source of the snapshot, if a workstation has sent the file
+	Source   string
+	Cluster  cli.RebuildOptions
+	Machine  MachineOptions
+	Settings settings.Settings
+	DryRun   bool
+	Yes      bool
+	Archive  string // source of the snapshot, if a workstation has sent the file
 }
 
 // AddFlags adds the flags to fs.
@@ -73,7 +73,7 @@ func (o *NodeRebuildOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.Lookup("from-archive").Hidden = true
 	o.Cluster.AddFlags(fs)
 	o.Machine.AddFlags(fs)
-	cli.AddSettings(fs, settings.NodeRebuild, &o.Work)
+	cli.NodeRebuildFlags.Add(fs, &o.Settings)
 	fs.BoolVar(&o.DryRun, "dry-run", false, "only show what would be done")
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
 }
@@ -83,7 +83,7 @@ func (o *NodeRebuildOptions) Validate() error {
 	if o.RootFS != "" {
 		return errors.New("--rootfs is only for inspecting a node: a rebuild runs on the new machine itself")
 	}
-	return settings.Validate(settings.NodeRebuild, o.Work)
+	return cli.NodeRebuildFlags.Validate(o.Settings)
 }
 
 // Run rebuilds the cluster.
@@ -133,8 +133,8 @@ func (o *NodeRebuildOptions) Run(ctx context.Context) error {
 		return err
 	}
 
-	return o.begin(ctx, o.Work, func(folder *journal.Folder, work noderestore.Options) (*journal.Run, error) {
-		return noderebuild.Run(ctx, folder, plan, rebuildOptions(work))
+	return o.begin(ctx, o.Settings, func(folder *journal.Folder, work noderun.Options) (*journal.Run, error) {
+		return noderebuild.Run(ctx, folder, plan, work)
 	})
 }
 
@@ -148,11 +148,6 @@ func (o *NodeRebuildOptions) pki(ctx context.Context, snapshot string) (string, 
 		return "", err
 	}
 	return o.Archives.Unpack(files, "standard input")
-}
-
-// rebuildOptions converts the options of a restore to those of a rebuild.
-func rebuildOptions(o noderestore.Options) noderebuild.Options {
-	return settings.With(noderebuild.Options{Progress: o.Progress, FS: o.FS}, o)
 }
 
 // rebuildReport is the output of node rebuild -o json.

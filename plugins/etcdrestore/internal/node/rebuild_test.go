@@ -9,7 +9,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -68,7 +68,7 @@ func TestJoinCommand(t *testing.T) {
 			defer cancel()
 			var out strings.Builder
 			o := NewNodeOptions(cli.Streams{Out: &out, ErrOut: &out}, cli.NewOptions())
-			kit.Must(t, o.work(ctx, settings.Settings{}, func(noderestore.Options) (*journal.Run, error) {
+			kit.Must(t, o.work(ctx, settings.Settings{}, func(noderun.Options) (*journal.Run, error) {
 				if tc.interrupted {
 					cancel()
 				}

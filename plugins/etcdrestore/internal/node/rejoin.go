@@ -25,7 +25,7 @@ import (
 
 // NewCmdNodeRejoin returns the command "node rejoin".
 func NewCmdNodeRejoin(n *NodeOptions) *cobra.Command {
-	o := &NodeRejoinOptions{NodeWorkOptions: &NodeWorkOptions{NodeOptions: n}}
+	o := &NodeRejoinOptions{NodeOptions: n}
 	cmd := &cobra.Command{
 		Use:   "rejoin",
 		Short: "Bring this node back into a running etcd cluster",
@@ -53,13 +53,13 @@ resume" or "node rollback".`,
 
 // NodeRejoinOptions contains the flags of node rejoin.
 type NodeRejoinOptions struct {
-	*NodeWorkOptions
+	*NodeOptions
 	Endpoints  []string
 	ClusterID  string
 	OthersData string
 	Mode       string
 	ID         string
-	Sync       time.Duration `setting:"sync-timeout"`
+	Settings   settings.Settings
 	DryRun     bool
 	Yes        bool
 
@@ -68,7 +68,7 @@ type NodeRejoinOptions struct {
 
 // AddFlags adds the flags to fs.
 func (o *NodeRejoinOptions) AddFlags(fs *pflag.FlagSet) {
-	cli.AddSettings(fs, settings.NodeRejoin, o)
+	cli.NodeRejoinFlags.Add(fs, &o.Settings)
 	command.EndpointsVar(fs, &o.Endpoints, "endpoints", nil, "client `URLS` of healthy members")
 	fs.StringVar(&o.ClusterID, "cluster-id", "", "`ID` of their cluster; other clusters are refused")
 	fs.StringVar(&o.OthersData, "others-data-dir", "", "etcd's `DIRECTORY` on the other nodes, which is also used on this node")
@@ -93,7 +93,7 @@ func (o *NodeRejoinOptions) Validate() error {
 	case o.RootFS != "":
 		return errors.New("--rootfs is only for inspecting a node: a rejoin runs on the node itself")
 	}
-	return settings.Validate(settings.NodeRejoin, o)
+	return cli.NodeRejoinFlags.Validate(o.Settings)
 }
 
 // Run makes this node rejoin the cluster.
@@ -131,14 +131,9 @@ func (o *NodeRejoinOptions) Run(ctx context.Context) error {
 		return err
 	}
 
-	return o.begin(ctx, o, func(folder *journal.Folder, work noderestore.Options) (*journal.Run, error) {
-		return noderejoin.Run(ctx, folder, plan, rejoinOptions(work))
+	return o.begin(ctx, o.Settings, func(folder *journal.Folder, work noderun.Options) (*journal.Run, error) {
+		return noderejoin.Run(ctx, folder, plan, work)
 	})
-}
-
-// rejoinOptions converts the options of a restore to those of a rejoin.
-func rejoinOptions(o noderestore.Options) noderejoin.Options {
-	return settings.With(noderejoin.Options{Progress: o.Progress, FS: o.FS}, o)
 }
 
 // reportOf returns the report of a run of any kind.

@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -20,8 +21,8 @@ import (
 )
 
 // NewCmdNodeResume returns the command "node resume".
-func NewCmdNodeResume(n *NodeOptions) *cobra.Command {
-	o := &NodeWorkOptions{NodeOptions: n}
+func NewCmdNodeResume(o *NodeOptions) *cobra.Command {
+	var s settings.Settings
 	cmd := &cobra.Command{
 		Use:   "resume [RUN]",
 		Short: "Resume an interrupted restore",
@@ -30,40 +31,37 @@ error. RUN is a run ID, by default that of the unfinished restore. An
 interrupted rollback continues as a rollback.`,
 		Example: `  sudo kubectl etcd-restore node resume`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := settings.Validate(settings.NodeResume, o); err != nil {
-				return command.UsageError(cmd, err)
-			}
-			if err := o.Validate(); err != nil {
+			if err := o.validateWork(cli.NodeResumeFlags, s); err != nil {
 				return command.UsageError(cmd, err)
 			}
 
-			return o.withRun(cmd.Context(), args, o, func(run *journal.Run, work noderestore.Options) error {
+			return o.withRun(cmd.Context(), args, s, func(run *journal.Run, work noderun.Options) error {
 				plan := run.Plan()
 				switch {
 				case noderejoin.IsPlan(plan):
-					return noderejoin.Resume(cmd.Context(), run, rejoinOptions(work))
+					return noderejoin.Resume(cmd.Context(), run, work)
 				case noderebuild.IsPlan(plan):
-					return noderebuild.Resume(cmd.Context(), run, rebuildOptions(work))
+					return noderebuild.Resume(cmd.Context(), run, work)
 				}
 				return noderestore.Resume(cmd.Context(), run, work)
 			})
 		},
 		Args:              command.Between(0, 1, "one RUN"),
-		ValidArgsFunction: n.completeRuns,
+		ValidArgsFunction: o.completeRuns,
 	}
 
-	cli.AddSettings(cmd.Flags(), settings.NodeResume, o)
+	cli.NodeResumeFlags.Add(cmd.Flags(), &s)
 	return cmd
 }
 
-// withRun calls do with the run in the arguments, and the settings in flags.
-func (o *NodeOptions) withRun(ctx context.Context, args []string, flags any, do func(*journal.Run, noderestore.Options) error) error {
+// withRun calls do with the run in the arguments.
+func (o *NodeOptions) withRun(ctx context.Context, args []string, s settings.Settings, do func(*journal.Run, noderun.Options) error) error {
 	folder, run, err := o.open(args)
 	if err != nil {
 		return err
 	}
 	defer folder.Close()
-	return o.work(ctx, flags, func(work noderestore.Options) (*journal.Run, error) { return run, do(run, work) })
+	return o.work(ctx, s, func(work noderun.Options) (*journal.Run, error) { return run, do(run, work) })
 }
 
 // resumeNamed opens a run by its name or decision ID. Without arguments, it opens the unfinished run.

@@ -63,7 +63,7 @@ type NodeRollbackOptions struct {
 
 // AddFlags adds the flags to fs.
 func (o *NodeRollbackOptions) AddFlags(fs *pflag.FlagSet) {
-	o.Work.AddFlags(fs)
+	cli.NodeRollbackFlags.Add(fs, &o.Settings)
 	fs.StringArrayVar(&o.RolledBack, "assert-rolled-back", nil, "confirm that the other member `NAME` was rolled back, or will never run again (repeatable)")
 	fs.BoolVar(&o.ToOldData, "to-old-data", false, "restore the old data that a finished RUN left on this node")
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "with --to-old-data: do not ask for confirmation")
@@ -77,7 +77,7 @@ func (o *NodeRollbackOptions) Validate(args []string) error {
 	if o.ToOldData && len(args) == 0 {
 		return errors.New("--to-old-data needs the name of the RUN: see node runs")
 	}
-	return o.Work.Validate()
+	return o.validateWork(cli.NodeRollbackFlags, o.Settings)
 }
 
 // Run rolls the restore back.
@@ -87,13 +87,13 @@ func (o *NodeRollbackOptions) Run(ctx context.Context, args []string) error {
 	}
 
 	if !o.ToOldData {
-		return o.withRun(ctx, args, o.Work, func(run *journal.Run, work noderestore.Options) error {
+		return o.withRun(ctx, args, o.Settings, func(run *journal.Run, work noderun.Options) error {
 			plan := run.Plan()
 			switch {
 			case noderejoin.IsPlan(plan):
-				return noderejoin.Rollback(ctx, run, rejoinOptions(work))
+				return noderejoin.Rollback(ctx, run, work)
 			case noderebuild.IsPlan(plan):
-				return noderebuild.Rollback(ctx, run, rebuildOptions(work))
+				return noderebuild.Rollback(ctx, run, work)
 			}
 			work.RolledBack = o.RolledBack
 			return noderestore.Rollback(ctx, run, work)
@@ -126,7 +126,7 @@ func (o *NodeRollbackOptions) giveUp(args []string) error {
 	}
 	steps := cli.NewSteps(o.Streams.ErrOut, o.Progress)
 	defer steps.Close()
-	return noderestore.Abandon(run, o.options(steps, o.Work))
+	return noderestore.Abandon(run, o.options(steps, o.Settings))
 }
 
 // saveOldData makes a snapshot of the data that a run has replaced, and sets o.Source and o.rollbackOf. If the run is
@@ -164,5 +164,5 @@ func (o *NodeRollbackOptions) saveOldData(ctx context.Context, name string) (nod
 
 	steps := cli.NewSteps(o.Streams.ErrOut, o.Progress)
 	defer steps.Close()
-	return old, noderestore.Abandon(run, o.options(steps, o.Work))
+	return old, noderestore.Abandon(run, o.options(steps, o.Settings))
 }

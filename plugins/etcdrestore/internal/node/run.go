@@ -59,23 +59,21 @@ step is recorded on disk before it starts. After a crash, use "node resume" or
 // NodeRunOptions contains the flags of node restore.
 type NodeRunOptions struct {
 	*NodePlanOptions
-	Work       *NodeWorkOptions `setting:"*"`
-	Yes        bool
-	NoRollback bool          `setting:"no-rollback"`
-	Hold       time.Duration `setting:"hold"`
-	OrResume   bool
+	Settings settings.Settings
+	Yes      bool
+	OrResume bool
 
 	urgent bool
 }
 
 func newNodeRunOptions(n *NodeOptions) *NodeRunOptions {
-	return &NodeRunOptions{NodePlanOptions: newNodePlanOptions(n), Work: &NodeWorkOptions{NodeOptions: n}}
+	return &NodeRunOptions{NodePlanOptions: newNodePlanOptions(n)}
 }
 
 // AddFlags adds the flags to fs.
 func (o *NodeRunOptions) AddFlags(fs *pflag.FlagSet) {
 	o.NodePlanOptions.AddFlags(fs)
-	cli.AddSettings(fs, settings.NodeRun, o)
+	cli.NodeRestoreFlags.Add(fs, &o.Settings)
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
 	fs.BoolVar(&o.OrResume, "or-resume", false, "resume the restore of PLAN if it has already started")
 	fs.BoolVar(&o.WithoutSnapshot, "without-snapshot", false, "the plan's snapshot is not on this node, which has no etcd")
@@ -93,7 +91,7 @@ func addUrgentFlag(fs *pflag.FlagSet, value *bool) {
 
 // Validate reports invalid and conflicting flags.
 func (o *NodeRunOptions) Validate() error {
-	if err := settings.Validate(settings.NodeRun, o); err != nil {
+	if err := cli.NodeRestoreFlags.Validate(o.Settings); err != nil {
 		return err
 	}
 	return o.NodePlanOptions.Validate()
@@ -132,56 +130,41 @@ func (o *NodeRunOptions) Run(ctx context.Context) error {
 		return exitcode.Usage(output.WithHint(errors.New("--without-snapshot is for nodes without an etcd"), "copy the snapshot to this node, and name it: --snapshot FILE"))
 	}
 
-	plan.HoldSeconds = int64((o.Hold + time.Second - 1) / time.Second)
+	plan.HoldSeconds = int64((o.Settings.Hold + time.Second - 1) / time.Second)
 	cli.Show(o.Streams, planReport{plan, report, facts.Time})
 	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Stop the control plane of this node and restore?"); err != nil {
 		return err
 	}
 
-	return o.begin(ctx, o, func(folder *journal.Folder, work noderestore.Options) (*journal.Run, error) {
+	return o.begin(ctx, o.Settings, func(folder *journal.Folder, work noderun.Options) (*journal.Run, error) {
 		return noderestore.Run(ctx, folder, plan, work)
 	})
 }
 
-// NodeWorkOptions contains the flags of all commands that start or continue a run on this node.
-type NodeWorkOptions struct {
-	*NodeOptions
-	Grace   time.Duration     `setting:"grace-period"`
-	Timeout time.Duration     `setting:"timeout"`
-	Meet    time.Duration     `setting:"meet-timeout"`
-	Late    time.Duration     `setting:"straggler-timeout"`
-	More    settings.Settings // without a field of their own here
-}
-
-// AddFlags adds the flags to fs.
-func (o *NodeWorkOptions) AddFlags(fs *pflag.FlagSet) {
-	cli.AddSettings(fs, settings.NodeRollback, o)
-}
-
-// Validate reports invalid and conflicting flags.
-func (o *NodeWorkOptions) Validate() error {
+// validateWork reports invalid flags of a command that continues or undoes a run.
+func (o *NodeOptions) validateWork(flags cli.SettingFlags, s settings.Settings) error {
 	if o.RootFS != "" {
 		return errors.New("--rootfs is only for inspecting a node: a restore runs on the node itself")
 	}
-	return settings.Validate(settings.NodeRollback, o)
+	return flags.Validate(s)
 }
 
 // begin is like work, for a new run. It locks the directory of the runs.
-func (o *NodeOptions) begin(ctx context.Context, flags any, do func(*journal.Folder, noderestore.Options) (*journal.Run, error)) error {
+func (o *NodeOptions) begin(ctx context.Context, s settings.Settings, do func(*journal.Folder, noderun.Options) (*journal.Run, error)) error {
 	folder, err := journal.Open(o.StateDir, journal.Options{})
 	if err != nil {
 		return err
 	}
 	defer folder.Close()
-	return o.work(ctx, flags, func(work noderestore.Options) (*journal.Run, error) { return do(folder, work) })
+	return o.work(ctx, s, func(work noderun.Options) (*journal.Run, error) { return do(folder, work) })
 }
 
-// work calls do with the settings in flags, shows the steps of the run, and reports the result.
-func (o *NodeOptions) work(ctx context.Context, flags any, do func(noderestore.Options) (*journal.Run, error)) error {
+// work calls do with the options for a run, shows the steps of the run, and reports the result.
+func (o *NodeOptions) work(ctx context.Context, s settings.Settings, do func(noderun.Options) (*journal.Run, error)) error {
 	steps := cli.NewSteps(o.Streams.ErrOut, o.Progress)
 	defer steps.Close()
 
-	run, err := do(o.options(steps, flags))
+	run, err := do(o.options(steps, s))
 	steps.Close()
 	if run == nil {
 		return err
@@ -199,9 +182,9 @@ func (o *NodeOptions) work(ctx context.Context, flags any, do func(noderestore.O
 	return o.PrintDone(o.Streams, "the run "+run.Name+" is finished", report)
 }
 
-// options returns the options for a run, with the settings in flags.
-func (o *NodeOptions) options(p noderestore.Progress, flags any) noderestore.Options {
-	return settings.With(noderestore.Options{Kubeconfigs: o.kubeconfigs(), Progress: p}, flags)
+// options returns the options for a run.
+func (o *NodeOptions) options(p noderun.Progress, s settings.Settings) noderun.Options {
+	return noderun.Options{Settings: s, Kubeconfigs: o.kubeconfigs(), Progress: p}
 }
 
 // resume continues the run of the plan if it exists. So a service manager or kubelet that restarts the
@@ -231,7 +214,7 @@ func (o *NodeRunOptions) resume(ctx context.Context) (begun bool, err error) {
 	case found.Err != nil:
 		return true, fmt.Errorf("run %s: %w", found.Name, found.Err)
 	case found.State.Outcome == "":
-		err = o.withRun(ctx, []string{found.Name}, o, func(run *journal.Run, work noderestore.Options) error {
+		err = o.withRun(ctx, []string{found.Name}, o.Settings, func(run *journal.Run, work noderun.Options) error {
 			if err := noderestore.Resume(ctx, run, work); err != nil {
 				return err
 			}
