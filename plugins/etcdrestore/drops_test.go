@@ -100,7 +100,6 @@ func neverDropped() map[string]string {
 		"Reclaim":      "it needs a full database; the node replays its answer like that of StopEtcd",
 		"StatusTrying": "it needs an API server with wrong flags; it only reads, and is repeated like Status",
 		"Fix":          "it needs a stopped program; the node replays its answer like that of StopEtcd",
-		"StartKubelet": "it needs a kubelet; the node replays its answer like that of StopEtcd",
 		"Directory":    "it needs a kubelet; the node replays its answer like that of InstallArchiver",
 		"archive copy": "it only reaches nodes through nodeapi.Bucket, whose test drops the link",
 		"undo":         "it only reaches nodes by running save, and with EncryptionConfig",

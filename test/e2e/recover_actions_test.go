@@ -15,6 +15,7 @@ import (
 
 const (
 	acceptActions = " --yes --accept restart,reconfigure"
+	swapEntry     = "/no-swapfile none swap sw 0 0\n"
 	haltPlane     = `systemctl stop kubelet; crictl ps -q --name '^(etcd|kube-apiserver)$' | xargs -r crictl stop -t 0; `
 )
 
@@ -64,16 +65,31 @@ func TestRecoverActs(t *testing.T) {
 		n.Must(t, "systemctl", "is-enabled", "kubelet")
 	})
 	t.Run("swap", func(t *testing.T) { // the nodes share the machine's swap, so this node only sees a device
-		const entry = "/no-swapfile none swap sw 0 0\n"
-		n.Write(t, "/opt/bin/swapoff", []byte("#!/bin/sh\n[ \"$1\" = /no-swapfile ] && umount /proc/swaps\n"), 0o755)
+		const hangsOnce = "#!/bin/sh\n[ -e /run/began ] || { touch /run/began; exec sleep infinity; }\n[ \"$1\" = /no-swapfile ] && umount /proc/swaps\n"
+		n.Write(t, "/opt/bin/swapoff", []byte(hangsOnce), 0o755)
 		n.Shell(t, `printf %s "$1" >>/etc/fstab
 			printf 'Filename Type Size Used Priority\n/no-swapfile file 1024 0 -2\n' >/root/swaps; mount --bind /root/swaps /proc/swaps
-			sed -i /failSwapOn/d /var/lib/kubelet/config.yaml; systemctl restart kubelet`, entry)
+			sed -i /failSwapOn/d /var/lib/kubelet/config.yaml; systemctl restart kubelet`, swapEntry)
 		r.awaitDiagnosis(t, "turn off the swap")
-		result := r.act(t, acceptActions)
-		requireRecovered(t, result)
-		requireText(t, string(n.Read(t, "/etc/fstab")), "# "+entry)
+
+		first := r.work.Start(t, strings.Fields(r.recoverCommand()+acceptActions)...)
+		n.Shell(t, "timeout 120 sh -c 'until [ -e /run/began ]; do sleep 0.1; done'")
+		first.Interrupt(t)
+		t.Log(first.Wait(t))
+
+		requireRecovered(t, r.act(t, acceptActions))
 		n.Shell(t, "grep -x '/no-swapfile.*' /var/lib/etcd-restore/kept-*/etc/fstab")
+	})
+	t.Run("reboot", func(t *testing.T) {
+		r.powerOff(t, n)
+		r.powerOn(t, n.Name)
+		requireText(t, n.Shell(t, "cat /etc/fstab; systemctl is-enabled swap.target || true"), "# "+swapEntry, "masked")
+		r.requireNothingLeft(t)
+	})
+	t.Run("through a helper pod", func(t *testing.T) { // the restart of the kubelet cuts the connection
+		n.Shell(t, "hostname renamed; echo renamed >/etc/hostname")
+		requireRecovered(t, r.work.Run(t, "bash", "-c", "kubectl etcd-restore recover"+acceptActions))
+		requireEqual(t, "the host names", "cp1\ncp1", strings.TrimSpace(n.Shell(t, "hostname; cat /etc/hostname")))
 	})
 	t.Run("restored under the API server", func(t *testing.T) {
 		n.Snapshot(t, snapshot)
@@ -104,7 +120,7 @@ func TestRecoverActs(t *testing.T) {
 	t.Run("a serving member restarts", func(t *testing.T) { requireRestart(t, n) })
 }
 
-// TestRecoverClearsTheWay has an outage of one node that a plain start of the kubelet does not end.
+// TestRecoverClearsTheWay has the outages of one node in which a plain start of the kubelet fails, or does harm.
 func TestRecoverClearsTheWay(t *testing.T) {
 	r := newActor(t, lab.Options{Systemd: true})
 	n := r.node
@@ -117,6 +133,47 @@ func TestRecoverClearsTheWay(t *testing.T) {
 		requireCode(t, refused, r.act(t, " --yes"))
 		requireRecovered(t, r.act(t, " --yes --accept restart"))
 	})
+	t.Run("forced", func(t *testing.T) {
+		n.Shell(t, haltPlane+`sed -i 's/^    - etcd$/&\n    - --force-new-cluster/' /etc/kubernetes/manifests/etcd.yaml`)
+		requireText(t, previewOn(t, n, "start kubelet", ""), "--force-new-cluster")
+		requireRecovered(t, r.act(t, acceptActions))
+		n.Shell(t, `! grep -rE '"force-new-cluster":true' /var/log/pods`)
+	})
+	t.Run("no data and no kubelet", func(t *testing.T) {
+		n.Snapshot(t, snapshot)
+		n.Shell(t, asInPackage+"\n"+haltPlane)
+		applyOn(t, n, "move aside", "")
+		n.Shell(t, `crictl rmp -f $(crictl pods -q --name '^etcd-'); systemctl start kubelet
+			timeout 120 sh -c 'until crictl ps -aq --state exited --name "^etcd$" | grep -q .; do sleep 0.2; done'
+			test -f /var/lib/etcd/member; systemctl stop kubelet`)
+
+		requireStaysStopped(t, n, "kubelet", restore())
+
+		n.Shell(t, "systemctl disable kubelet; systemctl stop containerd")
+		result := r.act(t, " --yes --accept restart,backup")
+		requireText(t, result.Stderr, "with the kubelet stopped", "--accept reconfigure")
+		requireInactive(t, n, "kubelet")
+
+		result = r.act(t, " --yes --accept restart,reconfigure,backup")
+		requireRecovered(t, result)
+		requireText(t, result.Stderr, "start the kubelet on cp1", "starts and enables it")
+		n.Must(t, "systemctl", "is-enabled", "kubelet")
+		requireText(t, r.kubectl(t, "-n", "shop", "get", "configmap", "kept", "-o", "yaml"), lastValue)
+	})
+}
+
+// requireStaysStopped kills a run before it starts the new etcd, and checks that its rollback leaves a unit stopped.
+func requireStaysStopped(t *testing.T, n *lab.Node, unit string, run []string) {
+	t.Helper()
+	line := "intent:start/etcd"
+	if run[0] == "rejoin" {
+		line = "intent:join/member"
+	}
+	if result, reached := n.RunUntil(t, line, node(run...)...); !reached {
+		t.Fatalf("the run has ended with %d:\n%s", result.Code, result.Stderr)
+	}
+	n.Must(t, node("rollback")...)
+	requireInactive(t, n, unit)
 }
 
 // TestRecoverActsOnUnit is like TestRecoverActs for an etcd that systemd runs.
@@ -144,6 +201,13 @@ func TestRecoverActsOnUnit(t *testing.T) {
 		requireRecovered(t, r.act(t, acceptActions))
 		n.Shell(t, "grep '^0:0 /var/lib/etcd/member$' /var/lib/etcd-restore/kept-*/owners")
 	})
+	t.Run("no data", func(t *testing.T) {
+		n.Snapshot(t, snapshot)
+		n.Shell(t, "systemctl stop etcd; rm /etc/systemd/system/etcd.service.d/once.conf; systemctl daemon-reload")
+		applyOn(t, n, "move aside", "")
+		requireStaysStopped(t, n, "etcd", restore())
+		requireRecovered(t, r.act(t, " --yes --accept backup"))
+	})
 	r.requireNothingLeft(t)
 }
 
@@ -158,6 +222,7 @@ func TestRecoverActsOnMember(t *testing.T) {
 	})
 	t.Run("no data and no kubelet", func(t *testing.T) { // it would begin an empty cluster if its kubelet started before the rejoin
 		r.node.Shell(t, haltPlane+"rm -r /var/lib/etcd/member")
+		requireStaysStopped(t, r.node, "kubelet", append(r.rejoin(t, r.Node(2)), "--start-kubelet"))
 		requireRecovered(t, r.act(t, " --yes"))
 		requireEqual(t, "databases", "1", strings.TrimSpace(r.node.Shell(t, "find /var/lib/etcd* -path '*/member/snap/db' | wc -l")))
 	})
@@ -212,6 +277,14 @@ func TestRecoverAsks(t *testing.T) {
 		r.powerOff(t, cp2)
 		defer r.powerOn(t, cp2.Name)
 		requireCode(t, stuck, r.act(t, acceptActions))
+
+		r.node.Shell(t, "mv /etc/kubernetes/*admin.conf /root")
+		result := r.act(t, " --yes --exclude-node cp2")
+		r.node.Shell(t, "mv /root/*admin.conf /etc/kubernetes")
+		requireCode(t, refused, result)
+		requireText(t, result.Stderr, "AdminKubeconfig")
+		r.node.Must(t, "systemctl", "is-active", "kubelet")
+
 		requireText(t, r.answer(t, "Is cp2 gone for good?", "cp2", "n").Stdout, "except cp2", "nothing was changed")
 	})
 	t.Run("one of two is reset", func(t *testing.T) {
@@ -287,14 +360,22 @@ func previewOn(t *testing.T, n *lab.Node, kind, arg string) string {
 	return fixOn(t, n, kind, arg, "")
 }
 
+// applyOn carries out an action on a node.
+func applyOn(t *testing.T, n *lab.Node, kind, arg string) {
+	t.Helper()
+	var answer struct {
+		Previews []struct{ Digest, Error string }
+	}
+	kit.Must(t, json.Unmarshal([]byte(previewOn(t, n, kind, arg)), &answer))
+	requireEqual(t, "the error of the preview", "", answer.Previews[0].Error)
+	fixOn(t, n, kind, arg, answer.Previews[0].Digest)
+}
+
 // requireRestart checks that a serving member has another process after its restart, and serves as soon as the request has ended.
 func requireRestart(t *testing.T, n *lab.Node) {
 	t.Helper()
 	before := n.Must(t, "pgrep", "-x", "etcd")
-	var answer struct{ Previews []struct{ Digest string } }
-	kit.Must(t, json.Unmarshal([]byte(previewOn(t, n, "restart", "etcd")), &answer))
-
-	fixOn(t, n, "restart", "etcd", answer.Previews[0].Digest)
+	applyOn(t, n, "restart", "etcd")
 	requireEqual(t, "etcd has another process", true, n.Must(t, "pgrep", "-x", "etcd") != before)
 	requireText(t, n.Run(t, node("status", "-o", "json")...).Stdout, `"serves": true`)
 }

@@ -2,6 +2,7 @@ package remedy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -105,20 +106,46 @@ func (r *Remedy) ActionRisks() []Risk {
 	return all.Risks
 }
 
-// Act carries out the actions one at a time, up to the first that fails.
+// Act carries out the actions one at a time, and returns their errors. After a failure it only continues with starts on other
+// nodes, and only if a start has failed: the other members may be enough for a quorum.
 func (r *Remedy) Act(ctx context.Context, f *fleet.Fleet) error {
+	var failed []string
+	var errs []error
 	for _, a := range r.Actions {
-		f.Note(a.Node + ": " + a.Does)
-		request := nodeapi.FixRequest{ClusterID: r.Plane.ClusterID, Tasks: []nodefix.Task{r.task(a)}, Apply: true}
-		answer, err := nodeapi.On(f.Named(r.performer(a).Host)).Fix(ctx, request)
-		a.Kept = answer.Kept
-		if err != nil {
-			a.Result, a.Error, a.Hint = Failed, err.Error(), hint.Of(err)
-			return err
+		isStart := a.Decided().Is(decision.StartRuntime, decision.StartKubelet, decision.StartEtcd, decision.StartUnit)
+		if slices.Contains(failed, a.Node) {
+			continue
 		}
-		a.Result = Done
+		if len(failed) > 0 && !isStart {
+			break
+		}
+
+		err := r.carryOut(ctx, f, a)
+		if err == nil {
+			continue
+		}
+		failed = append(failed, a.Node)
+		errs = append(errs, err)
+		if !isStart || ctx.Err() != nil {
+			break
+		}
 	}
-	return nil
+	return errors.Join(errs...)
+}
+
+// carryOut sends an action to its node, and records the result.
+func (r *Remedy) carryOut(ctx context.Context, f *fleet.Fleet, a *Action) error {
+	f.Note(a.Node + ": " + a.Does)
+	request := nodeapi.FixRequest{ClusterID: r.Plane.ClusterID, Tasks: []nodefix.Task{r.task(a)}, Apply: true}
+	answer, err := nodeapi.On(f.Named(r.performer(a).Host)).Fix(ctx, request)
+	a.Kept = answer.Kept
+	a.Result = Done
+	if err != nil {
+		a.Result = Failed
+		a.Error = err.Error()
+		a.Hint = hint.Of(err)
+	}
+	return err
 }
 
 func (r *Remedy) task(a *Action) nodefix.Task {

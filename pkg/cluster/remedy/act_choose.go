@@ -57,6 +57,26 @@ func (r *Remedy) chooseActions(tried []decision.Action) {
 	}
 }
 
+// startRuntimes replaces a restore or a rejoin by the start of the container runtimes that it needs. Their kubelets must not run,
+// because etcd would start with its old data, or with none. The run starts them later.
+func (r *Remedy) startRuntimes(tried []decision.Action) {
+	d := r.Plane.Decision()
+	if r.Plane.Booting() || len(r.Plane.Runs) > 0 {
+		return
+	}
+
+	first := &Remedy{Kind: Act, Plane: r.Plane}
+	for _, n := range r.Plane.Nodes {
+		rejoins := r.Kind == Manual && d.Goal == decision.ToRejoin && d.HasOn(n.Name, decision.Rejoin)
+		if (r.Kind == Restore || rejoins) && n.Report != nil && n.Report.RunLacksRuntime() {
+			first.take([]decision.Action{{Kind: decision.StartRuntime, Node: n.Name, Arg: decision.WithoutKubelet}}, tried)
+		}
+	}
+	if len(first.Actions) > 0 {
+		*r = *first
+	}
+}
+
 // beforeQuorumLoss returns the actions before the first restart of a member that the quorum needs while another one is down.
 func (r *Remedy) beforeQuorumLoss(actions []decision.Action) []decision.Action {
 	at := slices.IndexFunc(actions, r.PausesCluster)

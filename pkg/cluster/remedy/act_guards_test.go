@@ -43,6 +43,26 @@ func TestGuards(t *testing.T) {
 	}
 }
 
+func TestOnlyMemberIsNotForced(t *testing.T) {
+	t.Parallel()
+	r := choose(t, topologytest.Situation(t, 1, "cp1 stopped, cp1 no kubelet, cp1 forced, no API"))
+	start := decision.Action{Kind: decision.StartKubelet, Node: "cp1"}
+	if len(r.Actions) != 1 || r.Actions[0].Kind != decision.SetFlag || r.permits(start) {
+		t.Errorf("got %q, for %s", describeActions(r), r.Plane.Verdict.Message)
+	}
+}
+
+func TestKubeletStartsNoEmptyEvents(t *testing.T) {
+	t.Parallel()
+	for hasData, want := range map[bool]string{true: "cp3 start kubelet", false: ""} {
+		in := topologytest.Situation(t, 3, "cp3 stopped, cp3 no kubelet")
+		in.Answers[2].Report.Events = &topology.Events{Component: topology.Component{Name: "etcd-events"}, HasData: hasData}
+		if got := describeActions(choose(t, in)); got != want {
+			t.Errorf("with data: %t; got %q, want %q", hasData, got, want)
+		}
+	}
+}
+
 func TestStopKeepsLostFiles(t *testing.T) {
 	t.Parallel()
 	for _, inUse := range []bool{true, false} {

@@ -1,6 +1,7 @@
 package remedy
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -38,8 +39,8 @@ func TestActions(t *testing.T) {
 		{situation: "cp1 leaderless, cp2 cp3 empty, cp2 with a certificate for another address, no API", want: "cp2 create certificate etcd-peer"},
 		{situation: "cp1 leaderless, cp2 empty, cp2 with a certificate for another address, cp3 off, no API"}, // cp3 may have more writes
 		{situation: "cp3 with a masked kubelet"},
-		{situation: "cp1 stopped, cp1 no kubelet, cp2 cp3 off, no API"},     // no quorum would come back
-		{situation: "cp3 empty, cp3 with a stopped runtime and kubelet"},    // etcd would start without its data
+		{situation: "cp1 stopped, cp1 no kubelet, cp2 cp3 off, no API"}, // no quorum would come back
+		{situation: "cp3 empty, cp3 with a stopped runtime and kubelet", want: "cp3 start runtime without kubelet"},
 		{situation: "cp1 restored, cp2 with a stopped runtime and kubelet"}, // the data is from before the restore
 		{situation: "cp3 off"},
 		{situation: "cp3 off", exclude: "cp3"},
@@ -85,6 +86,32 @@ func TestAtRest(t *testing.T) {
 		if got := choose(t, topologytest.Situation(t, 3, situation)).Plane.AtRest(); got != want {
 			t.Errorf("%s: got %t", situation, got)
 		}
+	}
+}
+
+// No step starts the kubelet of a node that would begin an empty cluster. The restore does, when etcd is disabled.
+func TestRestoreStartsKubelet(t *testing.T) {
+	t.Parallel()
+	for situation, want := range map[string]string{
+		"cp1 empty, cp1 no kubelet, no API":   "restore [cp1] [restart]",
+		"cp1 empty, no API":                   "restore [] []",
+		"cp1 stopped, cp1 no kubelet, no API": "act [] []",
+	} {
+		r := choose(t, topologytest.Situation(t, 1, situation))
+		names, risks := r.Kubelets()
+		if got := fmt.Sprintf("%s %v %v", r.Kind, names, risks); got != want {
+			t.Errorf("%s: got %q, want %q", situation, got, want)
+		}
+	}
+}
+
+// The action of a recover that was killed continues on its node.
+func TestWaitsForEarlierAction(t *testing.T) {
+	t.Parallel()
+	in := topologytest.Situation(t, 3, "cp2 no kubelet")
+	in.Answers[1].Report.Busy = true
+	if r := choose(t, in); r.Kind != Wait || len(r.Actions) > 0 {
+		t.Errorf("got %s: %s", r.Kind, describeActions(r))
 	}
 }
 

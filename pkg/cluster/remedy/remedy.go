@@ -74,7 +74,7 @@ type Remedy struct {
 	Run     string          // to resume or roll back
 	Members []string        // to rejoin or to defragment, in this order
 	Stop    []string        // members that lock the data for a restore
-	Start   []string        // nodes whose kubelet has to start
+	Start   []string        // nodes whose kubelet has to start, according to the diagnosis; see Kubelets
 	Protect []topology.Step // keep etcd from overwriting a damaged database; a salvage at once replaces them
 
 	SetAside []SetAside // by a rejoin; for a restore, see Search.SetAsideBy
@@ -116,8 +116,13 @@ func Choose(plane *topology.ControlPlane, argument bool, tried ...decision.Actio
 		r.Kind = Restore
 		r.Risks = []Risk{Backup}
 	}
+	r.startRuntimes(tried)
 	if r.Kind == Manual {
 		r.chooseActions(tried)
+	}
+	if (r.Kind == Manual || r.Kind == Act) && isChanging(plane) {
+		r.Kind = Wait
+		r.Actions = nil
 	}
 	if r.Kind == Manual && plane.Booting() {
 		r.Kind = Wait
@@ -127,6 +132,11 @@ func Choose(plane *topology.ControlPlane, argument bool, tried ...decision.Actio
 	usesMemberData := r.Kind == Rejoin || r.Kind == FixPaths || restoresSalvage
 	r.risk(OtherSource, argument && usesMemberData)
 	return r
+}
+
+// isChanging reports whether a node is still carrying out an action, as after a recover that was killed.
+func isChanging(plane *topology.ControlPlane) bool {
+	return len(plane.Runs) == 0 && slices.ContainsFunc(plane.Nodes, func(n topology.Node) bool { return n.Report != nil && n.Report.Busy })
 }
 
 // neverWritten reports whether no member has ever stored a key.
@@ -192,6 +202,7 @@ func (r *Remedy) chooseRestore(actions []decision.Action, argument bool) {
 			if !r.Plane.Node(a.Node).Report.Kubelet.Running {
 				r.Start = append(r.Start, a.Node)
 			}
+		case decision.StartRuntime: // startRuntimes does that without the kubelet
 		case decision.SaveHistory, decision.SaveMember, decision.SaveOlder, decision.Plan: // a Search finds the data
 		default:
 			return

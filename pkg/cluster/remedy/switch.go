@@ -3,32 +3,77 @@ package remedy
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
+	"github.com/etcd-restore/etcd-restore/pkg/run/nodefix"
+	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 )
 
 // StopMembers stops the members in Stop.
 func (r *Remedy) StopMembers(ctx context.Context, f *fleet.Fleet) error {
-	return r.onEach(ctx, f, r.Stop, "stopping etcd", nodeapi.Client.StopEtcd)
-}
-
-// StartKubelets starts the kubelets in Start.
-func (r *Remedy) StartKubelets(ctx context.Context, f *fleet.Fleet) error {
-	return r.onEach(ctx, f, r.Start, "starting the kubelet", nodeapi.Client.StartKubelet)
-}
-
-func (r *Remedy) onEach(ctx context.Context, f *fleet.Fleet, names []string, what string, do func(nodeapi.Client, context.Context) error) error {
-	if len(names) == 0 {
-		return nil
-	}
-	f.Note(notation.List(names) + ": " + what)
+	f.Note(notation.List(r.Stop) + ": stopping etcd")
 	var nodes []transport.Node
-	for _, name := range names {
+	for _, name := range r.Stop {
 		nodes = append(nodes, f.Named(r.Plane.Node(name).Host))
 	}
-	_, errs := nodeapi.All(ctx, nodes, func(c nodeapi.Client, ctx context.Context) (struct{}, error) { return struct{}{}, do(c, ctx) })
+	_, errs := nodeapi.All(ctx, nodes, func(c nodeapi.Client, ctx context.Context) (struct{}, error) { return struct{}{}, c.StopEtcd(ctx) })
 	return errors.Join(errs...)
+}
+
+// CheckNodes runs those preflight checks of a restore that need no snapshot. mode is that of the data directory, or "".
+func (r *Remedy) CheckNodes(ctx context.Context, f *fleet.Fleet, mode string, ignore []string) error {
+	check := nodefix.Task{Action: decision.Action{Kind: nodefix.Preflight, Arg: mode}, Ignore: ignore}
+	errs := task.Map(r.inRun(), func(n *topology.Node) error {
+		answer, err := nodeapi.On(f.Named(n.Host)).Fix(ctx, nodeapi.FixRequest{Tasks: []nodefix.Task{check}})
+		for _, p := range answer.Previews {
+			if p.Error != "" {
+				return hint.New(checkError(fmt.Sprintf("%s: %s", n.Name, p.Error)), "%s", p.Hint)
+			}
+		}
+		return err
+	})
+	return errors.Join(errs...)
+}
+
+// checkError is the text of a node whose preflight checks have failed.
+type checkError string
+
+func (e checkError) Error() string { return string(e) }
+func (checkError) Unwrap() error   { return preflight.ErrPreflight }
+
+// inRun returns the nodes that the restore or the rejoins change.
+func (r *Remedy) inRun() (nodes []*topology.Node) {
+	for i := range r.Plane.Nodes {
+		n := &r.Plane.Nodes[i]
+		rejoins := r.Kind == Rejoin && slices.Contains(r.Members, n.Name)
+		if n.Report != nil && !n.Excluded && (r.Kind == Restore || rejoins) {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// Kubelets returns the nodes whose stopped kubelet the restore or the rejoins start, and the risks of that. A node in Start has the
+// data that the user wants back, or gets it from a quorum, so only the other ones need the risk Restart.
+func (r *Remedy) Kubelets() (names []string, risks []Risk) {
+	var all Remedy
+	for _, n := range r.inRun() {
+		starts, enables := n.Report.RunStartsKubelet()
+		expected := slices.Contains(r.Start, n.Name)
+		if starts || expected {
+			names = append(names, n.Name)
+		}
+		all.risk(Restart, starts && !expected)
+		all.risk(Reconfigure, enables)
+	}
+	return names, all.Risks
 }

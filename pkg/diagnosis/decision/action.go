@@ -67,6 +67,14 @@ const (
 	GiveData         Kind = "give data"     // to the user of etcd's unit, and start the unit
 )
 
+// WithoutKubelet is the argument with which StartRuntime first stops the kubelet, so that no pod starts.
+const WithoutKubelet = "without kubelet"
+
+// Starts returns the kinds that start or restart a program which is etcd, or may run it.
+func Starts() []Kind {
+	return []Kind{StartRuntime, StartKubelet, RestartKubelet, StartEtcd, RestartComponent, DisableSwap, SetHostname, EndLeftover, GiveData}
+}
+
 // MarkControlPlane gives the Node object of Node the label of the control plane.
 const MarkControlPlane Kind = "mark control plane"
 

@@ -41,6 +41,28 @@ func (r *Report) CheckStop() error {
 	return nil
 }
 
+// CheckEventsStart returns an error if a start of the kubelet or its runtime would start the etcd for events without its data.
+func (r *Report) CheckEventsStart() error {
+	e := r.Events
+	if e == nil || e.Unit != "" || e.HasData || r.whyNoPods() == 0 || r.program(e.Name).isRunning() {
+		return nil
+	}
+	return errors.New("the kubelet would start the etcd for events without its data")
+}
+
+// RunStartsKubelet reports whether a restore or a rejoin has to start the node's kubelet, and whether it also enables it.
+func (r *Report) RunStartsKubelet() (starts, enables bool) {
+	starts = r.hasStaticPods() && r.kubelet().IsAbsent()
+	return starts, starts && r.needsEnabling()
+}
+
+// RunLacksRuntime reports whether a restore or a rejoin needs the node's container runtime, and that is stopped.
+func (r *Report) RunLacksRuntime() bool { return r.hasStaticPods() && r.failure().Runtime.IsStopped() }
+
+func (r *Report) hasStaticPods() bool {
+	return slices.ContainsFunc(r.Manifests.Components, func(c Component) bool { return c.File != "" && c.Runner().ByKubelet() })
+}
+
 // HasLeftover reports whether an etcd that does not answer has the data and the ports, so that the pod cannot start.
 func (r *Report) HasLeftover() bool {
 	return r.Etcd.Runner().ByKubelet() && r.etcd().IsAbsent() && r.whyStopped() == outsideItsPod

@@ -78,10 +78,12 @@ func (c *ControlPlane) CheckNotForced() error {
 }
 
 // unforceFirst replaces the actions of a decision by the removal of the flag, because almost all actions start an etcd or add a
-// member. The only node of a cluster has no member to lose, and a run has checked the flag at its beginning.
+// member. The only node of a cluster has no member to lose, but a start with the flag can discard its last writes. A run has
+// checked the flag at its beginning.
 func (c *ControlPlane) unforceFirst(d decision.Decision) decision.Decision {
 	nodes := c.forcedNodes()
-	if len(nodes) == 0 || len(c.Nodes) == 1 || d.State == StateUnfinished {
+	startsForced := d.Goal == decision.ByHand && d.Has(decision.Starts()...) && !d.Has(decision.SetFlag, decision.ChangeAddress)
+	if len(nodes) == 0 || len(c.Nodes) == 1 && !startsForced || d.State == StateUnfinished {
 		return d
 	}
 

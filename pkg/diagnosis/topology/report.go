@@ -54,6 +54,8 @@ type Report struct {
 	Unmounted []Unmounted `json:"unmounted,omitempty"` // missing files may be on these file systems
 	Reset     bool        `json:"reset,omitempty"`     // kubeadm reset was run here; false if that is not known
 
+	Busy bool `json:"busy,omitempty"` // a process of this program is changing the node
+
 	Events *Events `json:"eventsEtcd,omitempty"` // absent if the node has no etcd for events
 
 	PortHolder string `json:"portHolder,omitempty"` // which other etcd listens at an address of the stopped member
@@ -146,6 +148,7 @@ func NewReport(f *node.Facts, evidence []revision.Evidence) Report {
 		PKIContent:   f.PKIContent,
 		Unmounted:    unmountedOf(f),
 		Reset:        f.Reset,
+		Busy:         f.Runs.Busy,
 		PortHolder:   f.PortHolder,
 		Failure:      f.Failure,
 		Repairs:      f.Repairs,

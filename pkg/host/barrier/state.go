@@ -1,6 +1,7 @@
 package barrier
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
@@ -25,7 +26,9 @@ type State struct {
 func (h History) State(root, data, log string) (s State) {
 	local := h.below(root)
 	now := History{Data: data, Log: log}.below(root)
-	if stands, _ := (Path{Dir: now.Data}).Stands(); stands { // other facts report a directory that cannot be read
+	isEarlier := slices.ContainsFunc(h.Earlier, func(p Path) bool { return p.Dir == data })
+	awaitsData := !isEarlier && isVacated(now.Data)                         // the path is the right one
+	if stands, _ := (Path{Dir: now.Data}).Stands(); stands && !awaitsData { // other facts report a directory that cannot be read
 		s.Blocked = data
 	} else if stands, _ := (Path{Dir: now.Log, Log: true}).Stands(); stands && log != "" {
 		s.Blocked = log

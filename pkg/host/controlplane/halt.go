@@ -26,6 +26,9 @@ func (n *Node) Halt(ctx context.Context, pods ...Pod) error {
 	if err := n.stopInOrder(ctx, pods); err != nil {
 		return err
 	}
+	if n.KubeletIsOff != nil && n.KubeletIsOff() {
+		return nil
+	}
 	return n.release(ctx, pods)
 }
 

@@ -126,13 +126,13 @@ func find(proc string) (service.Daemon, error) {
 	return p, nil
 }
 
-// CanStartKubelet reports whether no kubelet runs, and systemd has a unit for it that is not masked.
-func CanStartKubelet(ctx context.Context) bool {
-	if _, err := find("/proc"); !errors.Is(err, ErrNoKubelet) {
-		return false
-	}
-	status, err := (&service.Systemd{Name: "kubelet.service"}).Status(ctx)
-	return err == nil && status.Load == "loaded"
+// KubeletUnit returns the kubelet's systemd unit.
+func KubeletUnit() *service.Systemd { return &service.Systemd{Name: "kubelet.service"} }
+
+// KubeletIsOff reports whether no kubelet runs on this node.
+func KubeletIsOff() bool {
+	_, err := find("/proc")
+	return errors.Is(err, ErrNoKubelet)
 }
 
 // kubeletRestartTimeout includes the 10 s that systemd waits with kubeadm's unit before it

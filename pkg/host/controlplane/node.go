@@ -57,6 +57,7 @@ type Node struct {
 	Runtime Runtime
 	// RestartKubelet restarts the kubelet and waits until it is healthy.
 	RestartKubelet func(context.Context) error
+	KubeletIsOff   func() bool   // Halt neither waits for a kubelet that is off, nor starts it; nil: the kubelet should run
 	Grace          time.Duration // from SIGTERM to SIGKILL
 	FS             durable.FS
 	Others         []string         // names of other static pods, as in their manifests; they are never stopped

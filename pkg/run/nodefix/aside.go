@@ -4,14 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/host/barrier"
 )
 
-// planMoveAside leaves the member without data, with one rename. Nothing starts etcd afterwards, until a rejoin or a restore.
+// planMoveAside leaves the member without data, with one rename. A barrier keeps etcd from starting until a rejoin or a restore.
 func planMoveAside(_ context.Context, n *Node, _ Task) (*Plan, error) {
 	d := n.Report.Data
 	switch {
@@ -27,18 +27,7 @@ func planMoveAside(_ context.Context, n *Node, _ Task) (*Plan, error) {
 			return errors.New("etcd or its kubelet is running")
 		}
 
-		var files durable.FS
-		aside := d.Path + "-aside-" + notation.Stamp(time.Now())
-		if err := files.Mkdir(aside); err != nil {
-			return err
-		}
-		if err := files.SyncDir(filepath.Dir(aside)); err != nil {
-			return err
-		}
-		if err := files.Rename(filepath.Join(d.Path, "member"), filepath.Join(aside, "member")); err != nil {
-			return err
-		}
-		return files.SyncDir(d.Path)
+		return barrier.Vacate(durable.FS{}, d.Path, d.Path+"-aside-"+notation.Stamp(time.Now()))
 	}
 	return &Plan{Does: fmt.Sprintf("move etcd's data to %s-aside-TIME", d.Path), Do: move}, nil
 }

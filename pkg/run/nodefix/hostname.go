@@ -1,12 +1,10 @@
 package nodefix
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os/exec"
 
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/run/nodefiles"
@@ -27,8 +25,8 @@ func planHostname(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 		if err := nodefiles.Rewrite(keep, "/etc/hostname", []byte(name+"\n")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		if out, err := exec.CommandContext(ctx, "hostname", name).CombinedOutput(); err != nil {
-			return fmt.Errorf("hostname: %w: %s", err, bytes.TrimSpace(out))
+		if err := execute(ctx, "hostname", name); err != nil {
+			return err
 		}
 		return kubelet.Do(ctx, keep)
 	}

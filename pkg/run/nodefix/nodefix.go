@@ -42,6 +42,8 @@ type Task struct {
 	MustBeDown   bool   // the member has no report, so it is only removed if nothing answers at its peer URLs
 	AfterKubelet bool   // an earlier action restarts the node's kubelet, which starts the pods that are stopped
 	Digest       string // of the preview that the user has accepted
+
+	Ignore []string // for Preflight: the checks whose errors do not count
 }
 
 // Plan is what an action would do.

@@ -16,7 +16,11 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/nodefiles"
 )
 
-const fstab = "/etc/fstab"
+const (
+	fstab = "/etc/fstab"
+	// swapTarget also activates the swap that fstab does not list, such as zram and the partitions that systemd discovers.
+	swapTarget = "swap.target"
+)
 
 // planSwap turns swap off, also for the next boot, and restarts the kubelet. By default, the kubelet does not start with swap.
 func planSwap(ctx context.Context, n *Node, _ Task) (*Plan, error) {
@@ -28,31 +32,46 @@ func planSwap(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(devices) == 0 { // an earlier attempt was interrupted, or the user has turned it off
+		kubelet.Second = Restart
+		return kubelet, nil
+	}
 	before, err := bounded.ReadFile(fstab, bounded.File)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 
 	after, lines := withoutSwap(before)
-	p := &Plan{State: kubelet.State, Since: kubelet.Since, Lines: lines, Second: Restart}
-	boot := "also in " + fstab
-	if len(lines) == 0 {
-		boot = "only until the next boot, because it is not in " + fstab
+	p := &Plan{State: kubelet.State, Since: kubelet.Since, Second: Restart}
+	p.Does = fmt.Sprintf("turn off the swap in %s, also for the next boot, and %s", strings.Join(devices, ", "), kubelet.Does)
+	for _, line := range lines {
+		p.Lines = append(p.Lines, fstab+": "+line)
 	}
-	p.Does = fmt.Sprintf("turn off the swap in %s, %s, and %s", strings.Join(devices, ", "), boot, kubelet.Does)
+	p.Lines = append(p.Lines, "systemctl mask "+swapTarget)
 
 	p.Do = func(ctx context.Context, keep string) error {
-		if len(lines) > 0 { // first, because the diagnosis no longer finds this action once the swap is off
+		if len(lines) > 0 { // the boot comes first, because the diagnosis no longer finds this action once the swap is off
 			if err := nodefiles.Rewrite(keep, fstab, after); err != nil {
 				return err
 			}
 		}
-		if out, err := exec.CommandContext(ctx, "swapoff", devices...).CombinedOutput(); err != nil {
-			return fmt.Errorf("swapoff: %w: %s", err, bytes.TrimSpace(out))
+		if err := execute(ctx, "systemctl", "mask", swapTarget); err != nil {
+			return err
+		}
+		if err := execute(ctx, "swapoff", devices...); err != nil {
+			return err
 		}
 		return kubelet.Do(ctx, keep)
 	}
 	return p, nil
+}
+
+// execute runs a program, and adds its output to its error.
+func execute(ctx context.Context, program string, args ...string) error {
+	if out, err := exec.CommandContext(ctx, program, args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", program, err, bytes.TrimSpace(out))
+	}
+	return nil
 }
 
 // swapDevices returns the devices and files in use for swap. It returns an error if their pages may not fit into the memory.
@@ -75,10 +94,7 @@ func swapDevices() (devices []string, err error) {
 		devices = append(devices, strings.ReplaceAll(s.Filename, `\040`, " "))
 		used += s.Used
 	}
-	switch {
-	case len(devices) == 0:
-		return nil, errors.New("no swap is in use")
-	case memory.MemAvailable == nil || uint64(max(0, used)) > *memory.MemAvailable/2:
+	if memory.MemAvailable == nil || uint64(max(0, used)) > *memory.MemAvailable/2 {
 		return nil, fmt.Errorf("%d MiB are swapped out, and may not fit into the memory", used>>10)
 	}
 	return devices, nil

@@ -26,7 +26,7 @@ type row struct {
 
 func table() map[decision.Kind]row {
 	return map[decision.Kind]row{
-		decision.StartRuntime:     {Restart, ifStaticEtcd, planRuntime},
+		decision.StartRuntime:     {Restart, ifWithKubelet, planRuntime},
 		decision.StartKubelet:     {Restart, ifStaticEtcd, planKubelet},
 		decision.RestartKubelet:   {Restart, ifStaticEtcd, planKubelet},
 		decision.StartEtcd:        {Restart, always, planEtcdStart},
@@ -42,6 +42,7 @@ func table() map[decision.Kind]row {
 		decision.Remove:           {Reconfigure, nil, planRemoval},
 		decision.PublishPeerURL:   {Reconfigure, nil, planPeerURL},
 		decision.Disarm:           {Reconfigure, nil, planDisarm},
+		Preflight:                 {Restart, nil, planPreflight},
 
 		decision.RenewCertificates: {Reconfigure, nil, planFiles(nodefiles.RenewCertificates)},
 		decision.CreateCertificate: {Reconfigure, nil, planFiles(nodefiles.CreateCertificate)},
@@ -68,6 +69,10 @@ func ifStaticEtcd(r *topology.Report, _ string) bool {
 	return r.Role.HasEtcd() && r.Etcd.Runner().ByKubelet() && (hasManifest || r.Data.InUse || r.Health.Serves)
 }
 
+func ifWithKubelet(r *topology.Report, arg string) bool {
+	return arg != decision.WithoutKubelet && ifStaticEtcd(r, arg)
+}
+
 // Knows reports whether nodes carry out a kind of action.
 func Knows(kind decision.Kind) bool { return table()[kind].plan != nil }
 
@@ -83,12 +88,23 @@ func Check(r *topology.Report, a decision.Action) error {
 		return r.CheckStop()
 	case a.Is(decision.StartUnit):
 		return checkOtherUnit(r, a.Arg)
-	case MayStartEtcd(r, a) && !a.Is(decision.SetFlag) && r.Etcd.ForceNewCluster && len(r.Data.Members) > 1:
+	case startsForced(r, a):
 		return fmt.Errorf("its %w", safety.ErrForced)
+	case StartsKubelet(a) && r.CheckEventsStart() != nil:
+		return r.CheckEventsStart()
 	case row.startsEtcd != nil && row.startsEtcd(r, a.Arg):
 		return r.CheckStart()
 	}
 	return nil
+}
+
+// startsForced reports whether an action may start etcd with --force-new-cluster. That removes the other members, and can discard
+// the last writes. The files of an only member may still be repaired, because it has crashed with the flag already.
+func startsForced(r *topology.Report, a decision.Action) bool {
+	if !r.Etcd.ForceNewCluster || !MayStartEtcd(r, a) || a.Is(decision.SetFlag) {
+		return false
+	}
+	return len(r.Data.Members) > 1 || a.Is(decision.Starts()...)
 }
 
 // MayStartEtcd reports whether an action may start or restart the etcd of a node, also through its kubelet or its runtime.
@@ -99,7 +115,10 @@ func MayStartEtcd(r *topology.Report, a decision.Action) bool {
 
 // StartsKubelet reports whether an action starts or restarts the kubelet or its runtime, and does not touch etcd itself.
 func StartsKubelet(a decision.Action) bool {
-	return a.Is(decision.StartRuntime, decision.StartKubelet, decision.RestartKubelet, decision.DisableSwap, decision.SetHostname)
+	if a.Is(decision.StartRuntime) {
+		return a.Arg != decision.WithoutKubelet
+	}
+	return a.Is(decision.StartKubelet, decision.RestartKubelet, decision.DisableSwap, decision.SetHostname)
 }
 
 // RestartsEtcd reports whether an action ends the etcd of a node, if that runs, and starts another one.

@@ -126,7 +126,7 @@ func await(ctx context.Context, check func(context.Context) error) error {
 }
 
 // planRuntime starts the container runtime, or restarts one that does not answer. Its containers keep running.
-func planRuntime(ctx context.Context, n *Node, _ Task) (*Plan, error) {
+func planRuntime(ctx context.Context, n *Node, t Task) (*Plan, error) {
 	endpoint := n.Facts.Runtime.Endpoint
 	name := cri.Unit(endpoint) + ".service"
 	p, err := n.planUnit(ctx, name)
@@ -135,6 +135,17 @@ func planRuntime(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+
+	if t.Arg == decision.WithoutKubelet {
+		start := p.Do
+		p.Does += ", with the kubelet stopped"
+		p.Do = func(ctx context.Context, keep string) error {
+			if err := controlplane.KubeletUnit().Stop(ctx, etcdGrace); err != nil {
+				return err
+			}
+			return start(ctx, keep)
+		}
 	}
 
 	return p.then(func(ctx context.Context) error {
@@ -152,7 +163,7 @@ func planRuntime(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 
 // planKubelet starts or restarts the kubelet. A restart ends the back-off of its containers, and leaves them running.
 func planKubelet(ctx context.Context, n *Node, t Task) (*Plan, error) {
-	const name = "kubelet.service"
+	name := controlplane.KubeletUnit().Name
 	k := n.Facts.Kubelet
 	healthz := cmp.Or(k.Config.Healthz, controlplane.DefaultHealthz)
 	restart := func(ctx context.Context) error { return controlplane.RestartKubelet(ctx, healthz) }

@@ -14,10 +14,10 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
-	"github.com/etcd-restore/etcd-restore/pkg/host/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 )
 
@@ -108,7 +108,8 @@ type Request struct {
 // Make returns a plan. It checks that the node can rejoin and that the cluster answers, and changes
 // nothing.
 func Make(ctx context.Context, facts *node.Facts, host kubeadm.Node, request Request) (*Plan, error) {
-	startsKubelet := request.StartKubelet && controlplane.CanStartKubelet(ctx)
+	stopped, _ := preflight.StoppedKubelet(ctx, facts)
+	startsKubelet := request.StartKubelet && stopped
 	if err := checkNode(facts, startsKubelet); err != nil {
 		return nil, err
 	}
@@ -133,6 +134,7 @@ func Make(ctx context.Context, facts *node.Facts, host kubeadm.Node, request Req
 	err := p.place(ctx, facts, request)
 	if err == nil {
 		p.Node.FindForeign(facts, p.ID)
+		p.Node.NoteKubelet(ctx, facts)
 	}
 
 	if live := facts.Live.Status; live.Corrupt() || notation.IDField(live.ClusterID) == p.ClusterID { // a rollback must not wait for a member that may have been removed from the cluster

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
-	"github.com/etcd-restore/etcd-restore/pkg/host/service"
 	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 )
@@ -15,20 +14,12 @@ func (m *machine) takeOut(ctx context.Context) error {
 	return m.TakeOut(ctx)
 }
 
-// halt stops all components and waits until they have stopped. Only then does it start a stopped kubelet, which would
-// otherwise start etcd with its old data, or with none.
+// halt stops all components and waits until they have stopped.
 func (m *machine) halt(ctx context.Context) error {
 	if m.etcdWasDown { // the plan does not record that a member of the same cluster serves
 		m.KillStrandedAPIServer(ctx)
 	}
-	if err := m.Halt(ctx); err != nil {
-		return err
-	}
-
-	if _, runs := service.FindDaemon("/proc", "kubelet"); !runs && m.plan.StartKubelet {
-		return m.Old.RestartKubelet(ctx)
-	}
-	return nil
+	return m.Halt(ctx)
 }
 
 // prove checks that the old etcd is not running on this node (I6). The content of its data does not matter,

@@ -38,6 +38,7 @@ type Part struct {
 	Manifests []Manifest       `json:"manifests"`
 	Edits     []staticpod.Edit `json:"edits"` // to etcd's manifest
 	Served    Served           `json:"served"`
+	Stopped   Stopped          `json:"stopped,omitzero"`
 
 	Replacements []Replacement `json:"replacements,omitempty"` // of manifests, if the version of the control plane changes
 
@@ -67,7 +68,7 @@ type Served struct {
 	API  bool `json:"api"`
 }
 
-// Differences describes the changes on a node since the part was made. It ignores Served, because a
+// Differences describes the changes on a node since the part was made. It ignores Served and Stopped, because a
 // rollback starts the servers that were ready when the run began.
 func (p *Part) Differences(now *Part) (changed []string) {
 	for _, fact := range []struct{ name, was, is string }{

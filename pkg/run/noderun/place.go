@@ -80,6 +80,7 @@ func NewPart(ctx context.Context, facts *node.Facts, mode Mode, id string, noted
 		p.FindForeign(facts, id)
 	}
 
+	p.noteStopped(ctx, facts)
 	p.Parked = filepath.Join(nodesetup.ParkedDir(disk.ForRename(p.Folder)), id)
 	return p, nil
 }

@@ -112,6 +112,9 @@ func (p *Part) Nodes(host kubeadm.Node, grace time.Duration, files durable.FS) (
 		Others:         p.others(),
 		Setup:          host.Setup(),
 	}
+	if p.Stopped.Kubelet {
+		as.KubeletIsOff = controlplane.KubeletIsOff
+	}
 	other := *as
 	other.Parked = p.editedFolder()
 	return as, &other, runtime, nil

@@ -82,8 +82,12 @@ const minRollbackTimeout = 3 * time.Minute
 
 // ServeAgain is the last step of a rollback. It enables all components of the old control plane before it waits for any of
 // them, and even if it cannot stop them first. So the control plane returns by itself as soon as it can. Then it waits
-// until the servers are ready that were ready when the plan was made.
+// until the servers are ready that were ready when the plan was made. The units in Part.Stopped stay stopped.
 func (m *Machine) ServeAgain(ctx context.Context, r Return) error {
+	if err := m.stopKubelet(ctx); err != nil {
+		return err
+	}
+
 	m.Serve = max(m.Serve, minRollbackTimeout)
 	recreated := m.recreateManifests()
 	halted := m.All().Each(ctx, Component.HaltDisabled) // only so that the kubelet starts them without a delay
@@ -114,6 +118,9 @@ func (m *Machine) enableOld(ctx context.Context) (err error) {
 	if !m.Part.Runs(controlplane.Etcd) {
 		return err
 	}
+	if m.Part.Stopped.Etcd {
+		return errors.Join(err, m.leaveEtcdStopped(ctx))
+	}
 	if !m.Part.Served.Etcd {
 		return errors.Join(err, m.OldEtcd().Enable(ctx))
 	}
@@ -126,7 +133,7 @@ func (m *Machine) enableOld(ctx context.Context) (err error) {
 // waitOld waits for the enabled components. It does not wait for etcd's clients if etcd is expected to have no leader.
 func (m *Machine) waitOld(ctx context.Context, leaderless func(context.Context) bool) error {
 	runsEtcd := m.Part.Runs(controlplane.Etcd)
-	if runsEtcd && !m.Part.Served.Etcd {
+	if m.Part.Stopped.Kubelet || runsEtcd && !m.Part.Served.Etcd {
 		return nil
 	}
 

@@ -161,5 +161,7 @@ func (m *Machine) StartClients(ctx context.Context) error {
 	return err
 }
 
-// Tidy removes the manifests that the run has edited or replaced: it has copies of them.
-func (m *Machine) Tidy(context.Context) error { return m.Part.RemoveManifest(m.Run, m.FS) }
+// Tidy removes the manifests that the run has edited or replaced: it has copies of them. It also enables a disabled kubelet.
+func (m *Machine) Tidy(ctx context.Context) error {
+	return errors.Join(m.Part.RemoveManifest(m.Run, m.FS), m.enableKubelet(ctx))
+}

@@ -26,8 +26,14 @@ func (m *Machine) TakeOut(ctx context.Context) error {
 	return m.All().Each(ctx, Component.Unchanged)
 }
 
-// Halt stops all components and waits until they have stopped.
-func (m *Machine) Halt(ctx context.Context) error { return m.All().Each(ctx, Component.Halt) }
+// Halt stops all components and waits until they have stopped. Only then does it start a stopped kubelet, which would
+// otherwise start etcd with its old data, or with none.
+func (m *Machine) Halt(ctx context.Context) error {
+	if err := m.All().Each(ctx, Component.Halt); err != nil {
+		return err
+	}
+	return m.startKubelet(ctx)
+}
 
 // Prove checks that the old etcd is not running on this node (I6), so that no process can write to its
 // data. Then it calls read with the known revisions of that data, or with the error if the data cannot be

@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/host/apiserver"
+	"github.com/etcd-restore/etcd-restore/pkg/host/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/host/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 )
@@ -103,14 +104,17 @@ func (s *subject) clock(context.Context) (found []Finding) {
 func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // kubelet checks that the kubelet works and watches the directory of the manifests. The restore stops
-// and starts the control plane through it.
-func (s *subject) kubelet(context.Context) []Finding {
+// and starts the control plane through it. It starts a stopped kubelet itself, unless the node serves: if that start failed,
+// no rollback could bring the pods back.
+func (s *subject) kubelet(ctx context.Context) []Finding {
 	k := s.Facts.Kubelet
+	stopped, disabled := StoppedKubelet(ctx, s.Facts)
+	starts := stopped && !ServesData(ctx, s.Facts, s.Node)
 	config := hint.Path(s.Facts.Setup.OrDefault().Kubelet.Config)
 	switch {
 	case !s.Facts.Static(): // systemd runs the control plane
 		return nil
-	case k.Err != nil:
+	case k.Err != nil && !starts:
 		return bad(hint.Default(k.Err, "start it: systemctl start kubelet"))
 	case k.State.Healthy != nil:
 		return bad(hint.Default(k.State.Healthy, "check its log: journalctl -u kubelet -n 50"))
@@ -125,7 +129,22 @@ func (s *subject) kubelet(context.Context) []Finding {
 		return bad(hint.New(fmt.Errorf("%w: the kubelet watches %s, and the manifests are in %s", ErrNode, watched, s.Facts.Manifests.Path),
 			"set staticPodPath in %s and restart the kubelet", config))
 	}
+	if starts {
+		return warn(announceStart(ctx, disabled))
+	}
 	return nil
+}
+
+// announceStart says that the restore starts the kubelet, which another administrator may have stopped on purpose.
+func announceStart(ctx context.Context, disabled bool) error {
+	state, verb := "is stopped", "starts"
+	if since := controlplane.KubeletUnit().Changed(ctx); !since.IsZero() {
+		state = "has been stopped since " + stamp(since)
+	}
+	if disabled {
+		verb = "starts and enables"
+	}
+	return fmt.Errorf("the kubelet %s: the restore %s it when the old etcd can no longer start", state, verb)
 }
 
 // lostKubeletConfig returns the error for a configuration of the kubelet that cannot be read.

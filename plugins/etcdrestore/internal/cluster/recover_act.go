@@ -49,7 +49,7 @@ func (r *recovering) act(ctx context.Context, chosen *remedy.Remedy) error {
 	}
 	if err != nil {
 		r.failed = true
-		chosen.Rest = true
+		chosen.Rest = !slices.ContainsFunc(chosen.Actions, func(a *remedy.Action) bool { return a.Result == remedy.Done })
 		return ctx.Err()
 	}
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -65,8 +66,12 @@ func (r *recovering) giveUpForRestore(ctx context.Context, plane *topology.Contr
 	exclude, destroyed := slices.Concat(r.ExcludeNode, without.Exclude), slices.Concat(r.Destroyed, without.Destroyed)
 	request := fleet.SurveyRequest{Choice: topology.Choice{Exclude: exclude, Destroyed: destroyed}, Backup: r.local}
 	then, err := r.fleet.Survey(ctx, request)
-	if err != nil || remedy.Choose(then, r.Backup != "").Kind != remedy.Restore { // the answers would not help
+	if err != nil {
 		return false, err
+	}
+	restores := then.Decision().Goal == decision.ToRestore && remedy.Choose(then, r.Backup != "").Kind.Acts()
+	if !restores { // the answers would not help
+		return false, nil
 	}
 
 	for _, n := range open {

@@ -51,7 +51,7 @@ type screen struct {
 	shown   bool
 	before  string        // the steps before a restore
 	leftOut []string      // nodes
-	implied []remedy.Risk // of leaving out nodes that --exclude-node does not name
+	implied []remedy.Risk // of starting kubelets, and of leaving out nodes that --exclude-node does not name
 
 	unschedules string // see scheduledBackup.warning
 }
@@ -76,14 +76,16 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 	if len(chosen.Stop) > 0 {
 		s.before = "stop etcd on " + notation.List(chosen.Stop) + ", then "
 	}
-	if len(chosen.Start) > 0 && chosen.Kind == remedy.Restore {
-		s.before += "start the kubelet on " + notation.List(chosen.Start) + ", then "
+	kubelets, risks := chosen.Kubelets()
+	if len(kubelets) > 0 && chosen.Kind == remedy.Restore {
+		s.before += "disable etcd and start the kubelet on " + notation.List(kubelets) + ", then "
 	}
 
-	if r.leftOut && chosen.Kind == remedy.Restore {
-		s.implied = []remedy.Risk{remedy.Reconfigure}
-		s.Risks = append(s.Risks, s.implied...)
+	s.implied = risks
+	if r.leftOut && chosen.Kind == remedy.Restore && !slices.Contains(s.implied, remedy.Reconfigure) {
+		s.implied = append(s.implied, remedy.Reconfigure)
 	}
+	s.Risks = append(s.Risks, s.implied...)
 
 	switch chosen.Kind {
 	case remedy.Act:
@@ -115,7 +117,7 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 		}
 	case remedy.Rejoin:
 		common := rejoinConfirmation(members, r.rejoinTime(chosen.Plane))
-		s.Does = common.action + output.Prefixed("; once its old etcd is disabled, start the kubelet on ", notation.List(chosen.Start))
+		s.Does = common.action + output.Prefixed("; once its old etcd is disabled, start the kubelet on ", notation.List(kubelets))
 		s.Takes = common.downtime
 		s.WayBack = common.wayBack.text
 		s.SetAside = chosen.SetAside
@@ -398,7 +400,9 @@ func (s *screen) setPlan(r clusterPlanReport, plane *topology.ControlPlane, hint
 	}
 	notes = append(notes, s.Notes...)
 	for _, w := range checkWarnings(plan) {
-		notes = append(notes, w.What)
+		if w.Check != "Kubelet" || slices.Contains(s.implied, remedy.Restart) { // otherwise the action says enough
+			notes = append(notes, w.What)
+		}
 	}
 	notes = append(notes, oldDataNotes(plan)...)
 	s.routine.Always = slices.Concat(s.routine.Always, routineNotes(plan), oldDataNotes(plan))

@@ -187,10 +187,8 @@ func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Reme
 
 	worse := slices.ContainsFunc(s.Risks, func(risk remedy.Risk) bool { return !slices.Contains(accepted, risk) })
 	return r.withPlan(ctx, request, func(plan restoration) error {
-		if len(chosen.Start) == 0 { // the checks need the kubelets
-			if err := plan.check(ctx, false); err != nil {
-				return err
-			}
+		if err := plan.check(ctx, false); err != nil {
+			return err
 		}
 
 		s.setPlan(plan.report(), chosen.Plane, r.Hints())
@@ -202,16 +200,6 @@ func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Reme
 			cli.Show(r.Streams, s)
 		}
 
-		if len(chosen.Start) > 0 {
-			switched = true
-			if err := chosen.StartKubelets(ctx, r.fleet); err != nil {
-				return err
-			}
-			if err := plan.check(ctx, false); err != nil {
-				return err
-			}
-		}
-
 		search.Uploaded = false
 		return r.own(s, plan.report().plan.ID(), func() (ending, error) { return plan.run(ctx, settings.Defaults(), nil) })
 	})
@@ -219,6 +207,9 @@ func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Reme
 
 // unlock asks the user, and stops the members that lock their data. It returns the remedy for the stopped members.
 func (r *recovering) unlock(ctx context.Context, s *screen, chosen *remedy.Remedy) (*remedy.Remedy, error) {
+	if err := chosen.CheckNodes(ctx, r.fleet, r.Mode, r.IgnorePreflight); err != nil {
+		return nil, r.notBegun(chosen, false, err)
+	}
 	if err := r.confirm(ctx, s, chosen); err != nil {
 		return nil, err
 	}
@@ -239,7 +230,7 @@ func (r *recovering) unlock(ctx context.Context, s *screen, chosen *remedy.Remed
 }
 
 // notBegun returns the error for a restore that has not begun, and tells the user how to protect a damaged database until it
-// does. switched is true if an etcd or a kubelet may have been stopped or started.
+// does. switched is true if an etcd may have been stopped.
 func (r *recovering) notBegun(chosen *remedy.Remedy, switched bool, err error) error {
 	if len(chosen.Protect) > 0 {
 		r.Say("Each start of etcd can overwrite data that a repair needs. If you stop here, run:")
@@ -250,7 +241,7 @@ func (r *recovering) notBegun(chosen *remedy.Remedy, switched bool, err error) e
 	if !switched {
 		return err
 	}
-	return hint.Default(fmt.Errorf("%w: no data was changed, but etcd or a kubelet was stopped or started; after that: %w", nodeapi.ErrPartlyDone, err), "%s", hint.Again())
+	return hint.Default(fmt.Errorf("%w: no data was changed, but etcd was stopped; after that: %w", nodeapi.ErrPartlyDone, err), "%s", hint.Again())
 }
 
 // withPlan plans a restore, and calls use.
