@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -28,7 +29,7 @@ import (
 
 // TestMain also runs the program itself, for tests that start it through a transport or as a job.
 func TestMain(m *testing.M) {
-	if isAgent(os.Args[1:]) || isLeft(os.Args[1:]) {
+	if isAgent(os.Args[1:]) || isLeft(os.Args[1:]) || slices.Equal(os.Args[1:], []string{"version"}) {
 		ctx := task.SignalContext()
 		os.Exit(Run(ctx, cli.Streams{In: os.Stdin, Out: os.Stdout, ErrOut: os.Stderr}, os.Args[1:]))
 	}

@@ -1,6 +1,8 @@
 package preflight
 
 import (
+	"context"
+
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/host/layout"
@@ -74,64 +76,69 @@ func (s *subject) has(p part) bool {
 	}
 }
 
-// Checks returns all checks of a restore, in the order in which they run. Run is nil for the checks of a part that
-// this host does not run.
+// table has all checks of a restore, in the order in which they run.
+var table = []struct {
+	name  string
+	vital bool // it cannot be ignored
+	part  part
+	run   func(*subject, context.Context) []Finding
+}{
+	{"IsPrivilegedUser", true, host, (*subject).isPrivilegedUser},
+	{"NoRunInProgress", true, host, (*subject).noRunInProgress},
+	{"NodeStatus", false, host, (*subject).nodeStatus},
+	{"EtcdManifest", false, etcd, (*subject).etcdManifest},
+	{"ManifestFolder", false, host, (*subject).manifestFolder},
+	{"ManifestParking", false, host, (*subject).manifestParking},
+	{"EtcdFlags", false, etcd, (*subject).etcdFlags},
+	{"EtcdStorage", false, etcd, (*subject).etcdStorage},
+	{"EtcdVersion", false, etcd, (*subject).etcdVersion},
+	{"EtcdCertificates", false, host, (*subject).etcdCertificates},
+	{"EtcdCertificateSANs", false, etcd, (*subject).etcdCertificateSANs},
+	{"EncryptionConfig", false, server, (*subject).encryptionConfig},
+	{"Kubelet", false, host, (*subject).kubelet},
+	{"KubeletClientCertificate", false, server, (*subject).kubeletClientCertificate},
+	{"AdminKubeconfig", false, server, (*subject).adminKubeconfig},
+	{"ContainerRuntime", false, host, (*subject).containerRuntime},
+	{"Images", false, host, (*subject).images},
+	{"Clock", false, host, (*subject).clock},
+	{"Members", false, etcd, (*subject).members},
+	{"MembersReachable", false, etcd, (*subject).membersReachable},
+	{"OldQuorum", true, etcd, (*subject).oldQuorum},
+	{"SnapshotIntegrity", true, etcd, (*subject).snapshotIntegrity},
+	{"SnapshotVersion", false, etcd, (*subject).snapshotVersion},
+	{"SnapshotOrigin", false, etcd, (*subject).snapshotOrigin},
+	{"KubernetesVersion", false, server, (*subject).kubernetesVersion},
+	{"ReplacementImages", false, replaced, (*subject).replacementImages},
+	{"ReplacementFiles", false, replaced, (*subject).replacementFiles},
+	{"Encryption", false, server, (*subject).encryption},
+	{"Quota", false, etcd, (*subject).quota},
+	{"EtcdTokens", false, etcd, (*subject).etcdTokens},
+	{"TargetAvailable", false, etcd, (*subject).targetAvailable},
+	{"SameFilesystem", false, etcd, (*subject).sameFilesystem},
+	{"FreeSpace", false, etcd, (*subject).freeSpace},
+}
+
+// Checks reads the node, and returns all checks of a restore. Run is nil for the checks of a part that this host does
+// not run.
 func Checks(r Request) []Check {
 	r.Node = r.Node.Read()
 	s := &subject{Request: r}
-	all := []struct {
-		Check
-		part part
-	}{
-		{Check{"IsPrivilegedUser", true, s.isPrivilegedUser}, host},
-		{Check{"NoRunInProgress", true, s.noRunInProgress}, host},
-		{Check{"NodeStatus", false, s.nodeStatus}, host},
-		{Check{"EtcdManifest", false, s.etcdManifest}, etcd},
-		{Check{"ManifestFolder", false, s.manifestFolder}, host},
-		{Check{"ManifestParking", false, s.manifestParking}, host},
-		{Check{"EtcdFlags", false, s.etcdFlags}, etcd},
-		{Check{"EtcdStorage", false, s.etcdStorage}, etcd},
-		{Check{"EtcdVersion", false, s.etcdVersion}, etcd},
-		{Check{"EtcdCertificates", false, s.etcdCertificates}, host},
-		{Check{"EtcdCertificateSANs", false, s.etcdCertificateSANs}, etcd},
-		{Check{"EncryptionConfig", false, s.encryptionConfig}, server},
-		{Check{"Kubelet", false, s.kubelet}, host},
-		{Check{"KubeletClientCertificate", false, s.kubeletClientCertificate}, server},
-		{Check{"AdminKubeconfig", false, s.adminKubeconfig}, server},
-		{Check{"ContainerRuntime", false, s.containerRuntime}, host},
-		{Check{"Images", false, s.images}, host},
-		{Check{"Clock", false, s.clock}, host},
-		{Check{"Members", false, s.members}, etcd},
-		{Check{"MembersReachable", false, s.membersReachable}, etcd},
-		{Check{"OldQuorum", true, s.oldQuorum}, etcd},
-		{Check{"SnapshotIntegrity", true, s.snapshotIntegrity}, etcd},
-		{Check{"SnapshotVersion", false, s.snapshotVersion}, etcd},
-		{Check{"SnapshotOrigin", false, s.snapshotOrigin}, etcd},
-		{Check{"KubernetesVersion", false, s.kubernetesVersion}, server},
-		{Check{"ReplacementImages", false, s.replacementImages}, replaced},
-		{Check{"ReplacementFiles", false, s.replacementFiles}, replaced},
-		{Check{"Encryption", false, s.encryption}, server},
-		{Check{"Quota", false, s.quota}, etcd},
-		{Check{"EtcdTokens", false, s.etcdTokens}, etcd},
-		{Check{"TargetAvailable", false, s.targetAvailable}, etcd},
-		{Check{"SameFilesystem", false, s.sameFilesystem}, etcd},
-		{Check{"FreeSpace", false, s.freeSpace}, etcd},
-	}
 
-	checks := make([]Check, len(all))
-	for i, c := range all {
-		checks[i] = c.Check
-		if !s.has(c.part) {
-			checks[i].Run = nil
+	checks := make([]Check, len(table))
+	for i, row := range table {
+		checks[i] = Check{Name: row.name, Vital: row.vital}
+		if s.has(row.part) {
+			checks[i].Run = func(ctx context.Context) []Finding { return row.run(s, ctx) }
 		}
 	}
 	return checks
 }
 
 // Names returns the names of all checks, in the order in which they run.
-func Names() (names []string) {
-	for _, c := range Checks(Request{}) {
-		names = append(names, c.Name)
+func Names() []string {
+	names := make([]string, len(table))
+	for i, row := range table {
+		names[i] = row.name
 	}
 	return names
 }
