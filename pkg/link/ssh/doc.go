@@ -7,9 +7,6 @@
 // askpass.go brings the questions of an ssh process to the process that has started it. ssh runs this program as its
 // SSH_ASKPASS, which passes question and answer through a socket. So ssh needs no terminal, and does not receive Ctrl-C.
 //
-// sudostream.go hides the standard input and output of an agent from sudo, which can record them in its I/O log.
-//
-// Each side begins its stream with a new X25519 key. The rest consists of frames: four bytes of length, and data in
-// AES-256-GCM. An empty frame ends the stream. No private key leaves its process, so a record of both streams cannot be read
-// later. The keys are not authenticated, because ssh has authenticated the host, and sudo runs as root there.
+// sudostream.go hides the standard input and output of an agent from sudo, which can record them in its I/O log. It uses
+// TLS 1.3 with temporary keys, so a record of both streams cannot be read later.
 package ssh

@@ -19,19 +19,14 @@ func (n *Node) runEncrypted(ctx context.Context, c call) error {
 	c.in = sent
 	c.stdout = receive
 
-	var exchanged bool // valid after decrypted has a value
+	s := open(received, send)
+	go func() {
+		_, err := io.Copy(s, input)
+		send.CloseWithError(err)
+	}()
 	decrypted := make(chan error, 1)
 	go func() {
-		from, to, err := encryptedStreams(received, send)
-		if err == nil {
-			exchanged = true
-			go func() {
-				_, err := io.Copy(to, input)
-				send.CloseWithError(err)
-			}()
-			_, err = io.Copy(output, from)
-		}
-
+		_, err := io.Copy(output, s)
 		_ = send.Close() // the agent waits for this
 		_ = received.CloseWithError(err)
 		decrypted <- err
@@ -43,12 +38,12 @@ func (n *Node) runEncrypted(ctx context.Context, c call) error {
 	streamErr := <-decrypted
 
 	const unknownCommand = 2
-	if exit, is := errors.AsType[*transport.ExitError](err); is && exit.Code == unknownCommand && !exchanged {
+	if exit, is := errors.AsType[*transport.ExitError](err); is && exit.Code == unknownCommand && !s.ConnectionState().HandshakeComplete {
 		return transport.OtherProtocol(n.Name())
 	}
 
 	onlyStreamFailed := err == nil && streamErr != nil
-	if errors.Is(streamErr, ErrDamagedStream) || onlyStreamFailed {
+	if errors.Is(streamErr, errDamagedStream) || onlyStreamFailed {
 		return fmt.Errorf("%s: %w: %w", n.Name(), transport.ErrConnection, streamErr)
 	}
 	return err

@@ -4,46 +4,59 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"os"
 	"slices"
 	"testing"
+
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// A stream arrives unchanged, or with an error. The tests of pkg/link/ssh exchange the keys through a real sudo.
-func TestFrames(t *testing.T) {
+// A stream arrives unchanged, or with an error. TestRealSudo sends it through a real sudo.
+func TestStream(t *testing.T) {
 	t.Parallel()
-	between := func(sender, receiver string) direction {
-		d, err := newDirection([]byte("secret"), []byte(sender), []byte(receiver))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return d
-	}
-	data := bytes.Repeat([]byte("value"), frameSize/2)
-	encrypt := func(d direction) []byte {
-		var out bytes.Buffer
-		w := &writer{direction: d, to: &out}
-		if n, err := w.Write(data); n != len(data) || err != nil || w.Close() != nil {
-			t.Fatal(n, err)
-		}
-		return out.Bytes()
-	}
-	sent, frame := encrypt(between("a", "b")), len(between("a", "b").buffer)
 	for name, tc := range map[string]struct {
-		stream []byte
-		want   error
+		arrives func(first, second, end []byte) []byte
+		want    error
 	}{
-		"intact":              {sent, nil},
-		"the other direction": {encrypt(between("b", "a")), ErrDamagedStream},
-		"a missing frame":     {sent[frame:], ErrDamagedStream},
-		"a repeated frame":    {slices.Concat(sent[:frame], sent), ErrDamagedStream},
-		"text in between":     {slices.Concat(sent[:frame], []byte("hello\n"), sent[frame:]), ErrDamagedStream},
-		"only a length":       {sent[:frame+lengthSize], io.ErrUnexpectedEOF},
-		"no end":              {sent[:frame], io.ErrUnexpectedEOF},
-		"half a frame":        {sent[:frame/2], io.ErrUnexpectedEOF},
+		"intact":            {func(a, b, end []byte) []byte { return slices.Concat(a, b, end) }, nil},
+		"a missing record":  {func(_, b, end []byte) []byte { return slices.Concat(b, end) }, errDamagedStream},
+		"a repeated record": {func(a, b, end []byte) []byte { return slices.Concat(a, a, b, end) }, errDamagedStream},
+		"text in between":   {func(a, b, end []byte) []byte { return slices.Concat(a, []byte("hello\n"), b, end) }, errDamagedStream},
+		"no end":            {func(a, b, _ []byte) []byte { return slices.Concat(a, b) }, io.ErrUnexpectedEOF},
+		"half a record":     {func(a, _, _ []byte) []byte { return a[:len(a)/2] }, io.ErrUnexpectedEOF},
 	} {
-		got, err := io.ReadAll(&reader{direction: between("a", "b"), from: bytes.NewReader(tc.stream)})
-		if !errors.Is(err, tc.want) || !bytes.HasPrefix(data, got) || err == nil && len(got) != len(data) {
-			t.Errorf("%s: %d bytes, %v", name, len(got), err)
-		}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			agentIn, send, err := os.Pipe()
+			kit.Must(t, err)
+			defer agentIn.Close()
+			defer send.Close()
+			received, agentOut, err := os.Pipe()
+			kit.Must(t, err)
+			defer received.Close()
+
+			workstation := open(received, send)
+			go func() { _ = workstation.Handshake() }() // Read returns its error
+			out := &struct{ io.Writer }{agentOut}
+			agent, err := accept(agentIn, out)
+			kit.Must(t, err)
+
+			var first, second, end bytes.Buffer
+			for _, record := range []*bytes.Buffer{&first, &second} {
+				out.Writer = record
+				_, err = io.WriteString(agent, "value")
+				kit.Must(t, err)
+			}
+			out.Writer = &end
+			kit.Must(t, agent.CloseWrite())
+			_, err = agentOut.Write(tc.arrives(first.Bytes(), second.Bytes(), end.Bytes()))
+			kit.Must(t, err, agentOut.Close())
+
+			const want = "valuevalue"
+			got, err := io.ReadAll(workstation)
+			if !errors.Is(err, tc.want) || !bytes.HasPrefix([]byte(want), got) || err == nil && string(got) != want {
+				t.Errorf("%q, %v", got, err)
+			}
+		})
 	}
 }
