@@ -84,7 +84,7 @@ func TestOpenRefuses(t *testing.T) {
 		"zstd of nothing":                 {compressed(t, nil), snapshot.ErrNotSnapshot},
 		"zstd cut":                        {compressed(t, intact)[:30_000], snapshot.ErrCorrupt},
 		"only the magic of zstd":          {[]byte("\x28\xb5\x2f\xfd"), snapshot.ErrCorrupt},
-		"zstd and then garbage":           {append(compressed(t, intact), bytes.Repeat([]byte{1}, 100)...), snapshot.ErrCorrupt},
+		"zstd and then garbage":           {append(compressed(t, intact), bytes.Repeat([]byte{1}, 100)...), snapshot.ErrWrongFile},
 		"zstd with a huge window":         {hugeWindow, snapshot.ErrNotSnapshot},
 	} {
 		t.Run(name, func(t *testing.T) {

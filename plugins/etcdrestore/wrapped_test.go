@@ -244,19 +244,21 @@ func TestPrintedCommandRecoversSnapshot(t *testing.T) {
 	}
 }
 
-// TestTextAfterXZ checks that the hint announces xz's error, and that its command recovers all streams.
-func TestTextAfterXZ(t *testing.T) {
+// TestDataAfterCompression checks that the hint announces the error of the program, and that its command recovers all streams.
+func TestDataAfterCompression(t *testing.T) {
 	intact := original(t)
-	path := wrapped(t, intact, "head -c 5000 s | xz -1; tail -c +5001 s | xz -1 | deleted")
-	t.Chdir(filepath.Dir(path))
+	for _, script := range []string{"head -c 5000 s | xz -1; tail -c +5001 s | xz -1 | deleted", `gzip; head -c 500 /dev/zero | tr '\000' '\001'`} {
+		path := wrapped(t, intact, script)
+		t.Chdir(filepath.Dir(path))
 
-	got := given(t, "x verify S", path, "file")
-	if got.code != 2 || !strings.Contains(got.err, "If xz fails, verify") {
-		t.Fatalf("%+v", got)
+		got := given(t, "x verify S", path, "file")
+		if got.code != 2 || !strings.Contains(got.err, "file anyway") {
+			t.Fatalf("%+v", got)
+		}
+
+		inShell(t, ".", "! "+regexp.MustCompile(`\(umask.*`).FindString(got.err))
+		savesOriginal(t, "given.db", "file", intact)
 	}
-
-	inShell(t, ".", "! "+regexp.MustCompile(`\(umask.*`).FindString(got.err))
-	savesOriginal(t, "given.db", "file", intact)
 }
 
 func TestCauseOfLostSnapshotIsNamed(t *testing.T) {
@@ -294,6 +296,39 @@ func TestCauseOfLostSnapshotIsNamed(t *testing.T) {
 			}
 		})
 	}
+}
+
+// An intact snapshot of which only a part can be decoded is not corrupt.
+func TestPartlyDecodedIsAnotherFormat(t *testing.T) {
+	t.Parallel()
+	intact := original(t)
+	const gateway = `split -b 32768 --filter 'printf "{\"result\":{\"blob\":\"%s\"}}\n" "$(base64 -w0)"'`
+	const binary = `; head -c 500 /dev/zero | tr '\000' '\001'`
+	for _, script := range []string{
+		gateway, "gzip | " + gateway, "zstd -q | " + gateway, "bzip2 | " + gateway, gateway + " | gzip", "banner | " + gateway,
+		"split -b 1000 --filter base64", "head -c -32 s | base64; echo ---; tail -c 32 s | base64",
+		`base64 | sed 's/$/\\n/' | tr -d '\n'`, "base64 | sed 's/^/2027-01-05T20:00:00Z /'", "base64 | tr +/ -_", `base64 -w0 | sed 's,/,\\/,g'`,
+		"gzip" + binary, "zstd -q" + binary, "bzip2" + binary,
+	} {
+		t.Run(script, func(t *testing.T) {
+			t.Parallel()
+			path := wrapped(t, intact, script)
+			for _, line := range []string{"x verify S", "x restore S --data-dir NEW --skip-hash-check", "x salvage S -o NEW --allow-data-loss", "k ls S"} {
+				for _, way := range []string{"file", "-"} {
+					if got := given(t, line, path, way); got.code != 2 || strings.Contains(allOf(got), "is corrupt") {
+						t.Errorf("%s, %s: %+v", line, way, got)
+					}
+				}
+			}
+		})
+	}
+}
+
+// A snapshot is read from a Secret that has other values after it.
+func TestSecretWithOtherValues(t *testing.T) {
+	t.Parallel()
+	intact := original(t)
+	savesOriginal(t, wrapped(t, intact, `printf 'a: %s\nb: %s\n' "$(gzip | base64 -w0)" "$(seq 100 | base64 -w0)"`), "file", intact)
 }
 
 // Without its first pages, a stream is refused. salvage still finds the other pages in it.

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 
 	"golang.org/x/text/encoding"
@@ -18,6 +19,8 @@ const (
 	minBase64Line = 40       // shorter words are taken for text
 	base64Sample  = 16 << 10 // number of characters that are decoded to recognize the content
 )
+
+var base64Word = regexp.MustCompile(fmt.Sprintf(`[A-Za-z0-9+/]{%d}`, minBase64Line))
 
 func isBase64(c byte) bool {
 	letter := c|0x20 >= 'a' && c|0x20 <= 'z'
@@ -95,13 +98,13 @@ func base64Layer(start int) layer {
 	}
 	return layer{name: "base64", filter: filter, open: func(r *Reader, in *lookahead) (io.Reader, error) {
 		in.skip(start)
-		return &fromBase64{name: r.name, in: in, first: sample(in.peek(base64Sample))}, nil
+		return &fromBase64{owner: r, in: in, first: sample(in.peek(base64Sample))}, nil
 	}}
 }
 
 // fromBase64 decodes up to the padding, or up to the first other character that is not white space.
 type fromBase64 struct {
-	name    string
+	owner   *Reader
 	in      *lookahead
 	first   []byte // the beginning of the content
 	digits  []byte // not decoded yet
@@ -142,7 +145,11 @@ func (b *fromBase64) decodeMore() {
 func (b *fromBase64) finish() error {
 	rest := b.in.peek(headSize)
 	if start, found := findBase64(rest); found && !sameBeginning(sample(rest[start:]), b.first) {
-		return hint.New(fmt.Errorf("%w: %s has several files in base64", ErrWrongFile, b.name), "give a file with only one of them")
+		return hint.New(fmt.Errorf("%w: %s has several files in base64", ErrWrongFile, b.owner.name), "give a file with only one of them")
+	}
+	if word := base64Word.FindIndex(rest); word != nil && !sameBeginning(sample(rest[word[0]:]), b.first) {
+		b.owner.inPieces = hint.New(fmt.Errorf("%w as it is: %s has several pieces of base64, and the first one is not a complete snapshot", ErrWrongFile, b.owner.name),
+			"decode all pieces of the snapshot into one file, and give that file")
 	}
 	if _, err := io.CopyN(io.Discard, b.in, MaxExtra); err != nil {
 		return err

@@ -69,10 +69,19 @@ func (d *decoder) finish(err error) error {
 		return failed
 	case n <= MaxExtra && junk <= maxJunk:
 		return io.EOF
-	case err == io.EOF:
-		return d.explain(errors.New("other data follows the compressed data"))
+	case err == io.EOF, errors.Is(err, zstd.ErrMagicMismatch), errors.Is(err, errAfterBzip2):
+		return hint.New(fmt.Errorf("%w as it is: %s: other data follows the %s data", ErrWrongFile, d.owner.name, d.format),
+			"%s. If that ends with an error about the other data, verify the file anyway: %s", decompressIt, d.recipe())
 	}
 	return d.explain(err)
+}
+
+// errAfterBzip2 is returned by compress/bzip2 if other data follows a stream with a correct checksum.
+const errAfterBzip2 = bzip2.StructuralError("bad magic value in continuation file")
+
+// recipe returns the shell command that removes this layer, and those around it.
+func (d *decoder) recipe() string {
+	return recipe(d.owner.name, d.owner.layers[:d.depth+1], "", ".db")
 }
 
 // explain returns the error to report for err. The snapshot is only corrupt if reading it did not fail.
@@ -84,7 +93,10 @@ func (d *decoder) explain(err error) error {
 	r := d.owner
 	if errors.Is(err, zstd.ErrWindowSizeExceeded) || errors.Is(err, zstd.ErrDecoderSizeExceeded) {
 		return hint.New(fmt.Errorf("%w as it is: %s: needs over %d MiB of memory to decompress", ErrWrongFile, r.name, MaxWindow>>20),
-			"%s: %s", decompressIt, recipe(r.name, r.layers[:d.depth+1], "", ".db"))
+			"%s: %s", decompressIt, d.recipe())
+	}
+	if r.inPieces != nil {
+		return r.inPieces
 	}
 	return Damaged(fmt.Errorf("%w: %s: %s: %w", ErrCorrupt, r.name, d.format, err))
 }
@@ -149,7 +161,7 @@ func openZstd(r *Reader, in *lookahead) (io.Reader, error) {
 func openBzip2(r *Reader, in *lookahead) (io.Reader, error) {
 	d := newDecoder(r, "bzip2", in)
 	d.decoded = bzip2.NewReader(d.in)
-	d.ended = func(error) bool { // its errors do not distinguish damage from data after the end
+	d.ended = func(error) bool { // a single byte after the end causes the same error as truncated data
 		r.guess = "bzip2 data that does not end properly"
 		return true
 	}

@@ -39,7 +39,7 @@ func (r *Reader) noDatabase(in *lookahead, notBolt error) error {
 		return fmt.Errorf("read %s: %w", r.name, err)
 	}
 	if in.endsWithin(headSize) {
-		return nil
+		return r.inPieces
 	}
 	if err := Converted(r.name, bytes.NewReader(in.peek(headSize))); err != nil {
 		return err
@@ -84,6 +84,8 @@ func (d *database) readPages(p []byte) (int, error) {
 	switch {
 	case d.left == 0: // the next read returns err again
 		return n, nil
+	case err == io.EOF && d.owner.inPieces != nil:
+		return n, d.owner.inPieces
 	case err == io.EOF && d.owner.guess != "":
 		return n, d.owner.unconfirmed("it is cut short")
 	}
@@ -96,6 +98,9 @@ func (d *database) end() (io.Reader, error) {
 	size := len(d.in.peek(MaxText))
 	if err := d.in.failure(); err != nil {
 		return nil, err
+	}
+	if size < sha256.Size && r.inPieces != nil {
+		return nil, r.inPieces
 	}
 
 	unchanged := &bounded{in: d.in, left: d.maxExtra(), tooLong: Damaged(d.tooLong(ErrCorrupt))}
@@ -199,6 +204,7 @@ func (b *bounded) Read(p []byte) (int, error) {
 
 // pages ends when MaxExtra bytes have passed without the header of a page.
 type pages struct {
+	owner  *Reader
 	in     *lookahead
 	offset int64
 	last   int64 // offset of the last page
@@ -219,5 +225,8 @@ func (p *pages) Read(b []byte) (int, error) {
 
 	n, err := p.in.Read(b)
 	p.offset += int64(n)
+	if err == io.EOF && p.owner.inPieces != nil && (p.owner.stated == 0 || p.offset < p.owner.stated+sha256.Size) {
+		return n, p.owner.inPieces
+	}
 	return n, err
 }

@@ -39,6 +39,9 @@ type Reader struct {
 	layers  []layer  // that were removed, the outermost first
 	guess   string   // what was removed without a checksum of its own; "" if nothing was
 	closers []func() // release the decoders
+
+	// inPieces is the error for incomplete content, if base64 that was not decoded may contain the rest. Otherwise it is nil.
+	inPieces error
 }
 
 func (r *Reader) Read(p []byte) (int, error) { return r.content.Read(p) }
@@ -142,7 +145,7 @@ func Remains(name string, source io.Reader) (*Reader, error) {
 	if head, _ := boltfile.ReadHead(in.peek(headSize)); head.Size <= MaxSize { // 0 after an error
 		r.stated = head.Size
 	}
-	r.content = &pages{in: in, last: r.stated}
+	r.content = &pages{owner: r, in: in, last: r.stated}
 	return r, nil
 }
 
