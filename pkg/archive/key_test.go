@@ -25,14 +25,12 @@ func TestKeysAsSaved(t *testing.T) {
 	}
 	for _, text := range []string{key.ReadingText(), key.WritingText()} {
 		for name, saved := range map[string]string{
-			"unchanged":                      text,
-			"by Notepad":                     "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"),
-			"by PowerShell":                  wide(binary.LittleEndian, "\ufeff"+strings.ReplaceAll(text, "\n", "\r\n")),
-			"UTF-16 big-endian":              wide(binary.BigEndian, "\ufeff"+text),
-			"UTF-16 without mark":            wide(binary.LittleEndian, text),
-			"UTF-16 big-endian without mark": wide(binary.BigEndian, text),
-			"with spaces":                    "\n\n  " + strings.ReplaceAll(text, "\n", " \t\u00a0\n  ") + "\n\n",
-			"without final newline":          strings.TrimSuffix(text, "\n"),
+			"unchanged":             text,
+			"by Notepad":            "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"),
+			"by PowerShell":         wide(binary.LittleEndian, "\ufeff"+strings.ReplaceAll(text, "\n", "\r\n")),
+			"UTF-16 big-endian":     wide(binary.BigEndian, "\ufeff"+text),
+			"with spaces":           "\n\n  " + strings.ReplaceAll(text, "\n", " \t\u00a0\n  ") + "\n\n",
+			"without final newline": strings.TrimSuffix(text, "\n"),
 		} {
 			if got, err := archive.ParseKey(strings.NewReader(saved)); err != nil || got.ReadingText() != key.ReadingText() && got.WritingText() != key.WritingText() {
 				t.Errorf("%s: %v", name, err)

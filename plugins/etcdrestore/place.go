@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -161,14 +162,8 @@ func (o lookout) answered(kube *topology.Kubernetes) results.Verdict {
 		return results.Verdict{State: topology.StateDegraded, Message: fmt.Sprintf("The API server answers; of its %s, these are not ready: %s.",
 			output.Count(len(kube.Nodes), "control-plane node"), strings.Join(unready, ", ")), Next: next[:1]}
 	}
-	return results.Verdict{State: topology.StateHealthy, Message: fmt.Sprintf("The API server answers, and its %s ready.", output.Count(len(kube.Nodes), "control-plane node")+are(len(kube.Nodes))), Next: next}
-}
-
-func are(n int) string {
-	if n == 1 {
-		return " is"
-	}
-	return " are"
+	nodes := english.Plural(len(kube.Nodes), "control-plane node is", "control-plane nodes are")
+	return results.Verdict{State: topology.StateHealthy, Message: fmt.Sprintf("The API server answers, and its %s ready.", nodes), Next: next}
 }
 
 func (p place) Words() string {

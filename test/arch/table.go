@@ -34,9 +34,10 @@ func Restrictions() []Restriction {
 	return []Restriction{
 		{live(), Folders{"pkg"}},
 		{ground(), Folders{
-			"pkg/base", "pkg/membership", "pkg/storage", "pkg/snapshot", "pkg/restore", "pkg/salvage", "pkg/kube/encryption",
-			"pkg/host/journal", "pkg/host/staticpod", "pkg/diagnosis/decision", "pkg/run/settings", "pkg/run/workflow",
+			"pkg/base", "pkg/membership", "pkg/storage", "pkg/snapshot", "pkg/restore", "pkg/salvage",
+			"pkg/host/journal", "pkg/diagnosis/decision", "pkg/run/settings", "pkg/run/workflow",
 		}},
+		{decoding(), Folders{"pkg/kube/encryption", "pkg/host/staticpod"}},
 		{append(ground(), Ban{"*.*/...", "revision is arithmetic: pass it plain numbers"}), Folders{"pkg/storage/revision"}},
 		{library(), Folders{"pkg/bucket", "pkg/snapshot/savefile", "pkg/etcdclient", "pkg/archive", "pkg/backup"}},
 		{silent(), Folders{"pkg/run", "pkg/link/nodeapi", "pkg/cluster"}},
@@ -85,6 +86,11 @@ func ground() []Ban {
 		Ban{"google.golang.org/grpc/...", above},
 		Ban{"go.etcd.io/etcd/client/v3/...", above},
 	)
+}
+
+// decoding is like ground, but allows the modules with which Kubernetes decodes YAML and JSON.
+func decoding() []Ban {
+	return slices.DeleteFunc(ground(), func(b Ban) bool { return b.Import == "sigs.k8s.io/..." })
 }
 
 // tree returns the bans for command trees.

@@ -23,6 +23,8 @@ func TestTargetIn(t *testing.T) {
 		`DIR="/a b"`:                    "/a b",
 		`DIR='/a $b #c'`:                "/a $b #c",
 		`DIR=/a\ b`:                     "/a b",
+		`DIR=~/a\ \\b`:                  `/root/a \b`,
+		"DIR=/a && export DIR":          "/a",
 		`DIR="/a\b\"c"`:                 `/a\b"c`,
 		"DIR=/a#b # it's the disk":      "/a#b",
 		"# DIR=/old\n  DIR=/a\n#DIR=/b": "/a",
@@ -48,7 +50,9 @@ func TestTargetIn(t *testing.T) {
 		"DIR=/a\n[ -d /b ] &&\n DIR=/b":        "only known when",
 		"DIR=/a\nif [ -d /b ]; then DIR=/b;fi": "only known when",
 		"DIR=/a\n. /etc/default/etcd-backup":   "only known when",
-		"\"'\\$(${":                            "does not set DIR",
+		"\"'\\$(${":                            "not a valid script: 1:",
+		"B=$(pwd)/x\nDIR=${B##*/}":             "only known when",
+		"DIR=<(true)":                          "only known when",
 	} {
 		got, err := targetIn(script)
 		if err != nil {

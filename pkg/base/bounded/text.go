@@ -1,21 +1,13 @@
 package bounded
 
 import (
-	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
 
-// DecodeText converts text to UTF-8 without a BOM.
+// DecodeText converts text that begins with a BOM to UTF-8 without one. It returns other text unchanged.
 func DecodeText(text []byte) []byte {
-	withoutBOM := encoding.Nop
-	switch { // UTF-16 without a BOM, recognized by a first character in ASCII
-	case len(text) > 1 && text[0] != 0 && text[1] == 0:
-		withoutBOM = unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
-	case len(text) > 1 && text[0] == 0 && text[1] != 0:
-		withoutBOM = unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
-	}
-	decoded, _, err := transform.Bytes(unicode.BOMOverride(withoutBOM.NewDecoder()), text)
+	decoded, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), text)
 	if err != nil { // not a text: the caller's parser reports that
 		return text
 	}

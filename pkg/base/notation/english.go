@@ -5,15 +5,12 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/dustin/go-humanize/english"
 )
 
 // List joins words for a sentence: "a, b and c".
-func List(words []string) string {
-	if len(words) < 2 {
-		return strings.Join(words, "")
-	}
-	return strings.Join(words[:len(words)-1], ", ") + " and " + words[len(words)-1]
-}
+func List(words []string) string { return english.WordSeries(words, "and") }
 
 // Named lists identifiers, which would not read as words of a sentence: `the checks "a" and "b"`.
 func Named(noun string, names []string) string {

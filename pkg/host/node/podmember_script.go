@@ -11,6 +11,8 @@ import (
 
 	"mvdan.cc/sh/v3/expand"
 	"mvdan.cc/sh/v3/syntax"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/shell"
 )
 
 // script reads the text of "sh -c" without running it.
@@ -100,7 +102,7 @@ func (s *script) assign(all []*syntax.Assign, export bool) {
 		}
 
 		name := a.Name.Value
-		value, err := expand.Literal(s.config(), a.Value)
+		value, err := shell.Value(s.config(), a)
 		if a.Naked || a.Append {
 			value = s.variables[name] + value
 		}

@@ -2,7 +2,6 @@ package service
 
 import (
 	"cmp"
-	"encoding/json"
 	"regexp"
 	"strings"
 )
@@ -54,22 +53,22 @@ func cutLine(line string) string {
 	return line
 }
 
-// klog matches the beginning of an error in the log of a Kubernetes component.
-var klog = regexp.MustCompile(`^[EF]\d{4} [\d:.]+ +\d+ [^ ]+\] `)
-
 // ending matches the beginning of the last error of other programs.
 var ending = regexp.MustCompile(`^((panic|fatal error|Error|SIG[A-Z]+|flag provided but not defined|flag needs an argument|bad flag syntax|exec \S+): |` +
 	`invalid (boolean )?value ".*" for (flag )?-)`)
 
 // fatal returns the error in a line that ends a program, or "".
 func fatal(line string) string {
-	var entry struct{ Level, Msg, Error string } // the format of etcd
-	switch {
-	case json.Unmarshal([]byte(line), &entry) == nil && (entry.Level == "fatal" || entry.Level == "panic" || strings.Contains(entry.Error, Removal)):
-		return strings.TrimPrefix(entry.Msg+": "+entry.Error, ": ")
-	case klog.MatchString(line):
-		return klog.ReplaceAllString(line, "")
-	case ending.MatchString(line):
+	if e, hasLevel := leveled(line); hasLevel {
+		if e.rank != exit {
+			return ""
+		}
+		return e.text
+	}
+	if r, _ := kubeletRecord(line); r.level == 'E' || r.level == 'F' {
+		return r.body
+	}
+	if ending.MatchString(line) {
 		return line
 	}
 	return ""

@@ -6,8 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	shell "mvdan.cc/sh/v3/expand"
+	sh "mvdan.cc/sh/v3/expand"
 	"mvdan.cc/sh/v3/syntax"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/shell"
 )
 
 // wrappers returns programs that start another program with the same environment.
@@ -99,15 +101,15 @@ func inShell(node FileSystem, words []string, env map[string]string) []string {
 	}
 
 	// An unset variable may be one that the shell sets.
-	known := &shell.Config{Env: shell.FuncEnviron(variable), NoUnset: true}
-	command, err := shell.Fields(known, call.Args...) // the assignments before a command do not apply to its arguments
+	known := &sh.Config{Env: sh.FuncEnviron(variable), NoUnset: true}
+	command, err := sh.Fields(known, call.Args...) // the assignments before a command do not apply to its arguments
 	if err != nil || unknownHome {
 		return nil
 	}
 
 	for _, assign := range call.Assigns {
 		unknownHome = false
-		value, err := shell.Literal(known, assign.Value)
+		value, err := shell.Value(known, assign)
 		name := assign.Name.Value
 		if assign.Append {
 			value = env[name] + value

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
-	"strconv"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -54,16 +53,9 @@ func (v Value) Text() (string, bool) {
 
 // Int returns the value if it is an integer.
 func (v Value) Int() (int64, bool) {
-	switch n := v.data.(type) {
-	case int:
-		return int64(n), true
-	case int64:
-		return n, true
-	case json.Number:
-		i, err := strconv.ParseInt(n.String(), 10, 64)
-		return i, err == nil
-	}
-	return 0, false
+	n, _ := v.data.(json.Number)
+	i, err := n.Int64()
+	return i, err == nil
 }
 
 // Get returns the value at a path of keys.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"unicode"
 
-	kubernetes "go.yaml.in/yaml/v2" // the library that Kubernetes uses
 	"go.yaml.in/yaml/v3"
+	kubernetes "sigs.k8s.io/yaml" // the library that Kubernetes uses
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 )
@@ -15,7 +15,7 @@ import (
 // Document is a parsed text.
 type Document struct {
 	text []byte
-	data any        // as Kubernetes reads it: map[string]any, []any, string, bool, numbers, nil
+	data any        // as Kubernetes reads it: map[string]any, []any, string, bool, json.Number, nil
 	root *yaml.Node // positions of the values; nil: not known
 }
 
@@ -38,14 +38,12 @@ func ParseDocument(text []byte) (*Document, error) {
 		return d, d.readJSON()
 	}
 
-	var data any
-	if err := kubernetes.Unmarshal(text, &data); err != nil {
+	converted, err := kubernetes.YAMLToJSON(text)
+	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSyntax, err)
 	}
-
-	var err error
-	if d.data, err = likeJSON(data); err != nil {
-		return nil, err
+	if err := d.decode(converted); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrSyntax, err)
 	}
 	if d.data == nil {
 		return nil, fmt.Errorf("%w: it is empty", ErrSyntax)
@@ -53,10 +51,15 @@ func ParseDocument(text []byte) (*Document, error) {
 	return d, nil
 }
 
-func (d *Document) readJSON() error {
-	decoder := json.NewDecoder(bytes.NewReader(d.text))
+// decode sets the data of the document from JSON.
+func (d *Document) decode(text []byte) error {
+	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
-	if !json.Valid(d.text) || decoder.Decode(&d.data) != nil {
+	return decoder.Decode(&d.data)
+}
+
+func (d *Document) readJSON() error {
+	if !json.Valid(d.text) || d.decode(d.text) != nil {
 		return hint.New(fmt.Errorf("%w: it begins with a brace and is not JSON", ErrSyntax), "correct it, because Kubernetes reads a text that begins with a brace as JSON")
 	}
 	if key := repeated(d.root); key != "" {
@@ -87,31 +90,4 @@ func repeated(n *yaml.Node) string {
 		}
 	}
 	return ""
-}
-
-// likeJSON returns v with strings as keys of all mappings.
-func likeJSON(v any) (any, error) {
-	var err error
-	switch v := v.(type) {
-	case map[any]any:
-		object := map[string]any{}
-		for key, value := range v {
-			switch key.(type) {
-			case string, int, int64, uint64, float64, bool:
-			default:
-				return nil, fmt.Errorf("%w: the key %v is not a string", ErrSyntax, key)
-			}
-			if object[fmt.Sprint(key)], err = likeJSON(value); err != nil {
-				return nil, err
-			}
-		}
-		return object, nil
-	case []any:
-		for i := range v {
-			if v[i], err = likeJSON(v[i]); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return v, nil
 }

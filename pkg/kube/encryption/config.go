@@ -1,6 +1,7 @@
 package encryption
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 
@@ -47,21 +48,26 @@ func Load(path string) (*Config, error) {
 
 // Read parses a configuration. It is as strict as the API server.
 func Read(text []byte) (*Config, error) {
-	entries, err := decode(text)
+	f, err := decode(text)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 
 	c := &Config{providers: map[groupResource][]provider{}}
-	for _, e := range entries {
-		for _, name := range e.resources {
+	plugins := map[string]bool{}
+	for i, e := range f.Resources {
+		providers, err := e.read(plugins)
+		if err != nil {
+			return nil, fmt.Errorf("%w: resources[%d].%w", ErrConfig, i, err)
+		}
+		for _, name := range e.Resources {
 			gr := parseResource(name)
 			for _, wider := range []groupResource{{group: gr.group, resource: wildcard}, everything()} {
 				if _, masked := c.providers[wider]; masked {
 					return nil, fmt.Errorf("%w: resource %q is masked by the earlier %q", ErrConfig, gr, wider)
 				}
 			}
-			c.providers[gr] = append(c.providers[gr], e.providers...)
+			c.providers[gr] = append(c.providers[gr], providers...)
 		}
 	}
 	return c, nil
@@ -134,12 +140,12 @@ func (p provider) read(etcdKey, value []byte) ([]byte, error) {
 		return value, nil
 	}
 
-	data, found := cut(value, p.prefix)
+	data, found := bytes.CutPrefix(value, []byte(p.prefix))
 	switch {
 	case !found:
 		return nil, errOtherProvider
 	case p.plugin != "":
-		if _, found := cut(data, p.plugin+":"); !found {
+		if _, found := bytes.CutPrefix(data, []byte(p.plugin+":")); !found {
 			return nil, ErrNoKey
 		}
 		return nil, ErrPlugin
@@ -147,7 +153,7 @@ func (p provider) read(etcdKey, value []byte) ([]byte, error) {
 
 	why := ErrNoKey
 	for _, k := range p.keys {
-		if data, found := cut(data, k.name+":"); found {
+		if data, found := bytes.CutPrefix(data, []byte(k.name+":")); found {
 			out, err := k.open(etcdKey, data)
 			if err == nil {
 				return out, nil
@@ -168,11 +174,4 @@ func moreSpecific(a, b error) error {
 		}
 	}
 	return a
-}
-
-func cut(b []byte, prefix string) (rest []byte, found bool) {
-	if len(b) < len(prefix) || string(b[:len(prefix)]) != prefix {
-		return nil, false
-	}
-	return b[len(prefix):], true
 }

@@ -32,6 +32,7 @@ func TestAccepted(t *testing.T) {
 		"the old kind":                 "kind: EncryptionConfig\napiVersion: v1\nresources: [{resources: [secrets], providers: [secretbox: {keys: [" + key + "]}]}]",
 		"a name that is a date":        encryptiontest.Config("secrets", "aescbc: {keys: [{name: 2026-01-01, secret: "+k32+"}]}"),
 		"aliases":                      head + "- resources: [secrets]\n  providers: [aescbc: &a {keys: [" + key + "]}, aescbc: *a]",
+		"a merge key":                  head + "- resources: [secrets]\n  providers: [&a {aescbc: {keys: [" + key + "]}}, {<<: *a}]",
 		"providers that are null":      encryptiontest.Config("secrets", "{aescbc: null, identity: {}}"),
 		"kms":                          encryptiontest.Config("secrets", "kms: {name: 'a:b', endpoint: 'unix:///x', cachesize: 10, timeout: 3s}", "kms: {apiVersion: v2, name: c, endpoint: 'unix:///@y'}", "kms: {name: 'a:b', endpoint: 'unix:///x', cachesize: -1}"),
 		"the same resource twice":      head + "- resources: [secrets]\n  providers: [identity: {}]\n- resources: [secrets]\n  providers: [identity: {}]",
@@ -60,22 +61,22 @@ func TestRefused(t *testing.T) {
 		"another version":          {strings.Replace(with("secrets", "identity: {}"), "io/v1", "io/v2", 1), "it is not apiVersion"},
 		"no kind":                  {"resources: []", "it is not apiVersion"},
 		"no resources":             {head, "at least one is required"},
-		"an unknown field":         {head + "- resources: [secrets]\n  provider: []", "line 5, resources[0]: unknown field provider; known fields: resources, providers"},
-		"a field in capitals":      {with("secrets", "aescbc: {keys: [{Name: k, secret: "+k32+"}]}"), "unknown field Name"},
-		"a field twice":            {with("secrets", "aescbc: {keys: [{name: k, name: l, secret: "+k32+"}]}"), "is given twice"},
+		"an unknown field":         {head + "- resources: [secrets]\n  provider: []", "unknown field resources[0].provider"},
+		"a field in capitals":      {with("secrets", "aescbc: {keys: [{Name: k, secret: "+k32+"}]}"), "unknown field resources[0].providers[0].aescbc.keys[0].Name"},
+		"a field twice":            {with("secrets", "aescbc: {keys: [{name: k, name: l, secret: "+k32+"}]}"), "is given twice, see line"},
 		"no list of resources":     {with("", "identity: {}"), "at least one is required"},
 		"no list of providers":     {head + "- resources: [secrets]", "resources[0].providers: at least one"},
 		"an empty provider":        {with("secrets", "{}"), "one of kms, aesgcm, aescbc, secretbox, identity is required"},
 		"identity without braces":  {with("secrets", "identity:"), "identity is written as {}"},
-		"identity with a field":    {with("secrets", "identity: {x: 1}"), "unknown field x; known fields: none"},
+		"identity with a field":    {with("secrets", "identity: {x: 1}"), "unknown field resources[0].providers[0].identity.x"},
 		"two providers in one":     {with("secrets", "{identity: {}, aescbc: {keys: ["+key+"]}}"), "aescbc and identity are two"},
-		"a provider of the future": {with("secrets", "rot: {keys: ["+key+"]}"), "unknown field rot"},
+		"a provider of the future": {with("secrets", "rot: {keys: ["+key+"]}"), "unknown field resources[0].providers[0].rot"},
 		"no keys":                  {with("secrets", "aescbc: {keys: []}"), "aescbc.keys: at least one"},
 		"no name":                  {with("secrets", "aescbc: {keys: [{secret: "+k32+"}]}"), "keys[0].name: it is required"},
 		"no secret":                {with("secrets", "aescbc: {keys: [{name: k, secret: ''}]}"), "keys[0].secret: it is required"},
 		"a name that is a number":  {with("secrets", "aescbc: {keys: [{name: 1, secret: "+k32+"}]}"), "write it in quotes"},
 		"a name that is a boolean": {with("secrets", "aescbc: {keys: [{name: on, secret: "+k32+"}]}"), "write it in quotes"},
-		"a secret of binary":       {with("secrets", "aescbc: {keys: [{name: k, secret: !!binary "+k32+"}]}"), "write it in quotes"},
+		"a secret of binary":       {with("secrets", "aescbc: {keys: [{name: k, secret: !!binary "+k32+"}]}"), "the key is not base64"},
 		"not base64":               {with("secrets", "aescbc: {keys: [{name: k, secret: '~~~'}]}"), "the key is not base64"},
 		"a short key":              {with("secrets", "aescbc: {keys: [{name: k, secret: YWJj}]}"), "the key has 3 bytes, not 16 or 24 or 32"},
 		"a short secretbox key":    {with("secrets", "secretbox: {keys: [{name: k, secret: "+k16+"}]}"), "the key has 16 bytes, not 32"},
@@ -100,7 +101,7 @@ func TestRefused(t *testing.T) {
 		"kms without a cache":      {with("secrets", "kms: {name: p, endpoint: 'unix:///x', cachesize: 0}"), "must not be 0"},
 		"kms with a large cache":   {with("secrets", "kms: {name: p, endpoint: 'unix:///x', cachesize: 3000000000}"), "not a 32-bit integer"},
 		"kms with timeout 0":       {with("secrets", "kms: {name: p, endpoint: 'unix:///x', timeout: 0s}"), "not a positive duration"},
-		"an alias of itself":       {head + "- &a\n  resources: [secrets]\n  providers: [*a]", "unknown field resources"},
+		"an alias of itself":       {head + "- &a\n  resources: [secrets]\n  providers: [*a]", "not valid YAML"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -125,7 +126,7 @@ func TestAliasesOfAliases(t *testing.T) {
 	}()
 	select {
 	case err := <-done:
-		if !errors.Is(err, ErrConfig) || !strings.Contains(err.Error(), "more than 100000 elements") {
+		if !errors.Is(err, ErrConfig) || !strings.Contains(err.Error(), "not valid YAML") {
 			t.Error(err)
 		}
 	case <-time.After(time.Minute):

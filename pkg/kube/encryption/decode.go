@@ -1,213 +1,251 @@
 package encryption
 
 import (
+	"cmp"
 	"crypto/aes"
 	"encoding/base64"
+	"encoding/json"
+	"errors"
 	"fmt"
-	"math"
 	"net/url"
+	"reflect"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	"go.yaml.in/yaml/v3"
+	yamlv2 "go.yaml.in/yaml/v2"
+	kubejson "sigs.k8s.io/json"
+	"sigs.k8s.io/yaml"
 )
 
-// entry is an element of the list "resources" in a configuration.
-type entry struct {
-	resources []string
-	providers []provider
+// file is an EncryptionConfiguration. Errors do not quote its values, because any of them may be a key in the wrong
+// place (invariant I10).
+type file struct {
+	APIVersion string      `json:"apiVersion"`
+	Kind       string      `json:"kind"`
+	Resources  []fileEntry `json:"resources"`
 }
 
-// decode parses an EncryptionConfiguration. Like the API server, it also accepts EncryptionConfig, which was
+type fileEntry struct {
+	Resources []string       `json:"resources"`
+	Providers []fileProvider `json:"providers"`
+}
+
+type fileProvider struct {
+	AESGCM    *fileKeys `json:"aesgcm"`
+	AESCBC    *fileKeys `json:"aescbc"`
+	Secretbox *fileKeys `json:"secretbox"`
+	Identity  *struct{} `json:"identity"`
+	KMS       *fileKMS  `json:"kms"`
+}
+
+type fileKeys struct {
+	Keys []struct {
+		Name   string `json:"name"`
+		Secret string `json:"secret"`
+	} `json:"keys"`
+}
+
+type fileKMS struct {
+	APIVersion string `json:"apiVersion"`
+	Name       string `json:"name"`
+	CacheSize  *int32 `json:"cachesize"`
+	Endpoint   string `json:"endpoint"`
+	Timeout    string `json:"timeout"`
+}
+
+// decode parses YAML or JSON with the libraries of the API server. Like that, it also accepts EncryptionConfig, which was
 // the kind up to Kubernetes 1.12 (v1/register.go of k8s.io/apiserver).
-func decode(text []byte) ([]entry, error) {
-	doc, err := parseYAML(text)
+func decode(text []byte) (f file, err error) {
+	converted, err := yaml.YAMLToJSONStrict(text)
 	if err != nil {
-		return nil, err
+		return f, syntaxError(err)
+	}
+	if string(converted) == "null" {
+		return f, errors.New("it is empty")
 	}
 
-	top, err := doc.object("apiVersion", "kind", "resources")
+	unknown, err := kubejson.UnmarshalStrict(converted, &f)
 	if err != nil {
-		return nil, err
+		return f, typeError(err)
 	}
-	if err := top.kind(); err != nil {
-		return nil, err
+	if kind := f.APIVersion + " " + f.Kind; kind != "apiserver.config.k8s.io/v1 EncryptionConfiguration" && kind != "v1 EncryptionConfig" {
+		return f, errors.New("it is not apiVersion apiserver.config.k8s.io/v1, kind EncryptionConfiguration")
 	}
-
-	list, err := top.list("resources")
-	if err != nil {
-		return nil, err
+	if len(unknown) > 0 {
+		return f, fieldError(unknown[0])
 	}
-
-	var entries []entry
-	plugins := map[string]bool{}
-	for _, item := range list {
-		e, err := item.entry(plugins)
-		if err != nil {
-			return nil, err
-		}
-		entries = append(entries, e)
+	if len(f.Resources) == 0 {
+		return f, errors.New("resources: at least one is required")
 	}
-	return entries, nil
+	return f, nil
 }
 
-func (o object) kind() error {
-	version, err := o.text("apiVersion")
-	if err != nil {
-		return err
+var errorLine = regexp.MustCompile(`line \d+`)
+
+// syntaxError keeps only the line number of an error of the YAML parser.
+func syntaxError(err error) error {
+	problem := "it is not valid YAML"
+	if errors.As(err, new(*yamlv2.TypeError)) {
+		problem = "a field is given twice"
 	}
-	kind, err := o.text("kind")
-	if err != nil {
-		return err
+	if line := errorLine.FindString(err.Error()); line != "" {
+		return fmt.Errorf("%s, see %s", problem, line)
 	}
-	switch version + " " + kind {
-	case "apiserver.config.k8s.io/v1 EncryptionConfiguration", "v1 EncryptionConfig":
-		return nil
-	}
-	return fmt.Errorf("%w: it is not apiVersion apiserver.config.k8s.io/v1, kind EncryptionConfiguration", ErrConfig)
+	return errors.New(problem)
 }
 
-func (v value) entry(plugins map[string]bool) (entry, error) {
-	o, err := v.object("resources", "providers")
-	if err != nil {
-		return entry{}, err
+// typeError names the field that has a wrong type, and the right type.
+func typeError(err error) error {
+	wrong, is := errors.AsType[*json.UnmarshalTypeError](err)
+	if !is {
+		return errors.New("it is not valid JSON")
 	}
+	expected := map[reflect.Kind]string{
+		reflect.String: "a string is expected here, write it in quotes",
+		reflect.Int32:  "it is not a 32-bit integer",
+		reflect.Slice:  "a list is expected here",
+		reflect.Struct: "an object is expected here",
+	}
+	return fmt.Errorf("%s: %s", cmp.Or(wrong.Field, "the file"), expected[wrong.Type.Kind()])
+}
 
-	names, err := o.list("resources")
-	if err != nil {
-		return entry{}, err
+// plainPath matches the beginning of a field's path, as far as its names are too short for a key.
+var plainPath = regexp.MustCompile(`^([a-zA-Z]{1,16}(\[\d+\])?(\.|$))*`)
+
+// fieldError names an unknown field, unless its name might be a key.
+func fieldError(err error) error {
+	var path string
+	if field, is := errors.AsType[kubejson.FieldError](err); is {
+		path = field.FieldPath()
 	}
-	var e entry
-	for _, n := range names {
-		name, err := n.text()
-		if err != nil {
-			return entry{}, err
-		}
+	if shown := plainPath.FindString(path); shown != path {
+		path = shown + "***"
+	}
+	return fmt.Errorf("unknown field %s", path)
+}
+
+// read checks the entry, and returns its providers. plugins contains the names of all earlier KMS plugins. An error begins
+// with the name of a field.
+func (e fileEntry) read(plugins map[string]bool) (providers []provider, err error) {
+	if len(e.Resources) == 0 {
+		return nil, errors.New("resources: at least one is required")
+	}
+	for i, name := range e.Resources {
 		if text := invalidResource(name); text != "" {
-			return entry{}, n.bad("%s", text)
+			return nil, fmt.Errorf("resources[%d]: %s", i, text)
 		}
-		e.resources = append(e.resources, name)
+	}
+	if text := overlap(e.Resources); text != "" {
+		return nil, fmt.Errorf("resources: %s", text)
 	}
 
-	if text := overlap(e.resources); text != "" {
-		return entry{}, o.at("resources").bad("%s", text)
+	if len(e.Providers) == 0 {
+		return nil, errors.New("providers: at least one is required")
 	}
+	for i, given := range e.Providers {
+		kinds := given.kinds()
+		if len(kinds) == 0 {
+			return nil, fmt.Errorf("providers[%d]: one of kms, aesgcm, aescbc, secretbox, identity is required; identity is written as {}", i)
+		}
+		if len(kinds) > 1 {
+			return nil, fmt.Errorf("providers[%d]: %s and %s are two providers: make each an element of the list", i, kinds[0], kinds[1])
+		}
 
-	list, err := o.list("providers")
-	if err != nil {
-		return entry{}, err
-	}
-	for _, item := range list {
-		p, err := item.provider(plugins)
+		p, err := given.read(plugins)
 		if err != nil {
-			return entry{}, err
+			return nil, fmt.Errorf("providers[%d].%s.%w", i, kinds[0], err)
 		}
-		e.providers = append(e.providers, p)
+		providers = append(providers, p)
 	}
-	return e, nil
+	return providers, nil
 }
 
-func (v value) provider(plugins map[string]bool) (provider, error) {
-	o, err := v.object("aesgcm", "aescbc", "secretbox", "identity", "kms")
-	if err != nil {
-		return provider{}, err
+// kinds returns the names of the fields that are set, sorted.
+func (p fileProvider) kinds() (names []string) {
+	for name, isSet := range map[string]bool{
+		"aesgcm": p.AESGCM != nil, "aescbc": p.AESCBC != nil, "secretbox": p.Secretbox != nil, "identity": p.Identity != nil, "kms": p.KMS != nil,
+	} {
+		if isSet {
+			names = append(names, name)
+		}
 	}
+	slices.Sort(names)
+	return names
+}
 
-	kinds := o.present()
+func (p fileProvider) read(plugins map[string]bool) (provider, error) {
 	switch {
-	case len(kinds) == 0:
-		return provider{}, v.bad("one of kms, aesgcm, aescbc, secretbox, identity is required; identity is written as {}")
-	case len(kinds) > 1:
-		return provider{}, v.bad("%s and %s are two providers: make each an element of the list", kinds[0], kinds[1])
+	case p.AESGCM != nil:
+		return p.AESGCM.read(prefixAESGCM)
+	case p.AESCBC != nil:
+		return p.AESCBC.read(prefixAESCBC)
+	case p.Secretbox != nil:
+		return p.Secretbox.read(prefixSecretbox)
+	case p.KMS != nil:
+		return p.KMS.read(plugins)
 	}
-
-	body := o.at(kinds[0])
-	switch kinds[0] {
-	case "kms":
-		return body.kms(plugins)
-	case "aesgcm":
-		return body.local(prefixAESGCM)
-	case "aescbc":
-		return body.local(prefixAESCBC)
-	case "secretbox":
-		return body.local(prefixSecretbox)
-	}
-	_, err = body.object()
-	return provider{}, err
+	return provider{}, nil
 }
 
-// local reads a provider whose keys are in the configuration.
-func (v value) local(prefix string) (provider, error) {
-	o, err := v.object("keys")
-	if err != nil {
-		return provider{}, err
-	}
-	list, err := o.list("keys")
-	if err != nil {
-		return provider{}, err
+func (k fileKeys) read(prefix string) (provider, error) {
+	if len(k.Keys) == 0 {
+		return provider{}, errors.New("keys: at least one is required")
 	}
 
-	p := provider{prefix: prefix}
-	for _, item := range list {
-		key, err := item.key(prefix)
-		if err != nil {
-			return provider{}, err
+	var keys []namedKey
+	for i, key := range k.Keys {
+		if key.Name == "" {
+			return provider{}, fmt.Errorf("keys[%d].name: it is required", i)
 		}
-		p.keys = append(p.keys, key)
+		if key.Secret == "" {
+			return provider{}, fmt.Errorf("keys[%d].secret: it is required", i)
+		}
+		open, text := newOpener(prefix, key.Secret)
+		if text != "" {
+			return provider{}, fmt.Errorf("keys[%d].secret: the key %s", i, text)
+		}
+		keys = append(keys, namedKey{key.Name, open})
 	}
-	return p, nil
+	return provider{prefix: prefix, keys: keys}, nil
 }
 
-func (v value) key(prefix string) (namedKey, error) {
-	o, err := v.object("name", "secret")
-	if err != nil {
-		return namedKey{}, err
+// read also adds the name of the plugin to plugins.
+func (k fileKMS) read(plugins map[string]bool) (provider, error) {
+	version := cmp.Or(k.APIVersion, "v1")
+	if err := k.check(version, plugins[k.Name]); err != nil {
+		return provider{}, err
 	}
-
-	name, err := o.required("name")
-	if err != nil {
-		return namedKey{}, err
-	}
-	secret, err := o.required("secret")
-	if err != nil {
-		return namedKey{}, err
-	}
-
-	open, text := newOpener(prefix, secret)
-	if text != "" {
-		return namedKey{}, o.at("secret").bad("the key %s", text)
-	}
-	return namedKey{name, open}, nil
+	plugins[k.Name] = true
+	return provider{prefix: "k8s:enc:kms:" + version + ":", plugin: k.Name}, nil
 }
 
-// kms reads a KMS provider. It checks the endpoint and the timeout as the API server does, but does not use
-// them.
-func (v value) kms(plugins map[string]bool) (provider, error) {
-	o, err := v.object("apiVersion", "name", "cachesize", "endpoint", "timeout")
-	if err != nil {
-		return provider{}, err
+// check validates all fields as the API server does, although only the name is used.
+func (k fileKMS) check(version string, nameIsUsed bool) error {
+	endpoint, endpointErr := url.Parse(k.Endpoint)
+	timeout, timeoutErr := time.ParseDuration(cmp.Or(k.Timeout, "3s"))
+	switch {
+	case k.Name == "":
+		return errors.New("name: it is required")
+	case version != "v1" && version != "v2":
+		return errors.New("apiVersion: it is neither v1 nor v2")
+	case version == "v2" && strings.Contains(k.Name, ":"):
+		return errors.New("name: a KMS v2 plugin must not have a colon in its name")
+	case version == "v2" && nameIsUsed:
+		return fmt.Errorf("name: plugin %q is given twice", k.Name)
+	case k.Endpoint == "":
+		return errors.New("endpoint: it is required")
+	case endpointErr != nil || endpoint.Scheme != "unix":
+		return errors.New("endpoint: it is not a URL with the scheme unix")
+	case timeoutErr != nil || timeout <= 0:
+		return errors.New("timeout: it is not a positive duration")
+	case k.CacheSize != nil && version == "v2":
+		return errors.New("cachesize: a KMS v2 plugin has no cachesize")
+	case k.CacheSize != nil && *k.CacheSize == 0:
+		return errors.New("cachesize: it must not be 0")
 	}
-
-	version, err := o.text("apiVersion")
-	if err != nil {
-		return provider{}, err
-	}
-	name, err := o.required("name")
-	if err != nil {
-		return provider{}, err
-	}
-
-	version = orDefault(version, "v1")
-	if !slices.Contains([]string{"v1", "v2"}, version) {
-		return provider{}, o.at("apiVersion").bad("it is neither v1 nor v2")
-	}
-	if err := o.plugin(version, name, plugins[name]); err != nil {
-		return provider{}, err
-	}
-	plugins[name] = true
-	return provider{prefix: "k8s:enc:kms:" + version + ":", plugin: name}, nil
+	return nil
 }
 
 // newOpener returns the opener for a secret. If the secret is invalid, it returns the reason as text to
@@ -284,47 +322,6 @@ func overlap(names []string) string {
 		}
 	}
 	return ""
-}
-
-// plugin checks the fields that only KMS plugins have.
-func (o object) plugin(version, name string, used bool) error {
-	switch {
-	case version == "v2" && strings.Contains(name, ":"):
-		return o.at("name").bad("a KMS v2 plugin must not have a colon in its name")
-	case version == "v2" && used:
-		return o.at("name").bad("plugin %q is given twice", name)
-	}
-
-	endpoint, err := o.required("endpoint")
-	if err != nil {
-		return err
-	}
-	if u, err := url.Parse(endpoint); err != nil || u.Scheme != "unix" {
-		return o.at("endpoint").bad("it is not a URL with the scheme unix")
-	}
-
-	timeout, err := o.text("timeout")
-	if err != nil {
-		return err
-	}
-	if d, err := time.ParseDuration(orDefault(timeout, "3s")); err != nil || d <= 0 {
-		return o.at("timeout").bad("it is not a positive duration")
-	}
-
-	if size := o.at("cachesize").resolved(); !size.absent() {
-		n, err := strconv.ParseInt(size.node.Value, 0, 64)
-		isInteger := size.node.Kind == yaml.ScalarNode && size.node.Tag == "!!int" && err == nil
-		fits := n >= math.MinInt32 && n <= math.MaxInt32
-		switch {
-		case !isInteger || !fits:
-			return size.bad("it is not a 32-bit integer")
-		case version == "v2":
-			return size.bad("a KMS v2 plugin has no cachesize")
-		case n == 0:
-			return size.bad("it must not be 0")
-		}
-	}
-	return nil
 }
 
 const wildcard = "*"

@@ -32,7 +32,7 @@ func TestGzip(t *testing.T) {
 		kit.Must(t, err)
 		r.Multistream(false)
 		got, err := io.ReadAll(r)
-		if err != nil || !bytes.Equal(got, data[:size]) || packed.Len() > 0 {
+		if err != nil || !bytes.Equal(got, data[:size]) || packed.Len() > 0 || !r.ModTime.IsZero() {
 			t.Errorf("%d bytes: read %d, %d are left: %v", size, len(got), packed.Len(), err)
 		}
 	}

@@ -6,8 +6,11 @@ import (
 	"hash"
 	"io"
 	"path/filepath"
+	"runtime"
+	"time"
 
 	"github.com/klauspost/compress/zstd"
+	"github.com/klauspost/pgzip"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 )
@@ -21,6 +24,18 @@ func encoderFor(path string) func(io.Writer) (io.WriteCloser, error) {
 		return newGzipWriter
 	}
 	return nil
+}
+
+const (
+	gzipBlockSize = 1 << 20 // in bytes, before compression
+	maxGzipBlocks = 8       // more processors are not used, because each block needs about 3 MiB
+)
+
+// newGzipWriter compresses blocks in parallel. They form a single gzip member, which every reader accepts.
+func newGzipWriter(out io.Writer) (io.WriteCloser, error) {
+	w := pgzip.NewWriter(out)
+	w.ModTime = time.Unix(0, 0) // no time; pgzip would store the zero value as a date in 2042
+	return w, w.SetConcurrency(gzipBlockSize, min(runtime.GOMAXPROCS(0), maxGzipBlocks))
 }
 
 // packedFile is a compressed file that is being written.

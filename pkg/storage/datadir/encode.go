@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/snap/snappb"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
@@ -123,7 +123,7 @@ func EncodeWAL(c *membership.Cluster, memberID uint64) ([]byte, error) {
 
 	w := &walEncoder{}
 	w.record(recordCRC, nil)
-	w.record(recordMetadata, Metadata{MemberID: memberID, ClusterID: c.ID}.encode())
+	w.message(recordMetadata, Metadata{MemberID: memberID, ClusterID: c.ID}.message())
 	w.message(recordSnapshot, &walpb.Snapshot{
 		Index:     new(InitialIndex(c)),
 		Term:      new(uint64(InitialTerm)),
@@ -143,7 +143,7 @@ func EncodeWAL(c *membership.Cluster, memberID uint64) ([]byte, error) {
 func EncodeJoiningWAL(m Metadata) ([]byte, error) {
 	w := &walEncoder{}
 	w.record(recordCRC, nil)
-	w.record(recordMetadata, m.encode())
+	w.message(recordMetadata, m.message())
 	w.message(recordSnapshot, &walpb.Snapshot{Index: new(uint64(0)), Term: new(uint64(0))})
 	return w.buf, w.err
 }
@@ -228,49 +228,12 @@ func splitLength(field uint64) (record, padding int64) {
 	return int64(field & frameLength), padding
 }
 
-// Metadata identifies the member and the cluster to which a log belongs. It is encoded like
-// etcdserverpb.Metadata. That package is not imported, because it depends on gRPC.
+// Metadata identifies the member and the cluster to which a log belongs.
 type Metadata struct {
-	MemberID  uint64 // field 1, varint
-	ClusterID uint64 // field 2, varint
+	MemberID  uint64
+	ClusterID uint64
 }
 
-// field returns a pointer to the field with this number, or nil for unknown fields.
-func (m *Metadata) field(number protowire.Number, kind protowire.Type) *uint64 {
-	switch {
-	case number == 1 && kind == protowire.VarintType:
-		return &m.MemberID
-	case number == 2 && kind == protowire.VarintType:
-		return &m.ClusterID
-	}
-	return nil
-}
-
-func (m Metadata) encode() []byte {
-	b := protowire.AppendTag(nil, 1, protowire.VarintType)
-	b = protowire.AppendVarint(b, m.MemberID)
-	b = protowire.AppendTag(b, 2, protowire.VarintType)
-	return protowire.AppendVarint(b, m.ClusterID)
-}
-
-func decodeMetadata(b []byte) (Metadata, error) {
-	var m Metadata
-	for len(b) > 0 {
-		number, kind, n := protowire.ConsumeTag(b)
-		if n < 0 {
-			return Metadata{}, protowire.ParseError(n)
-		}
-		b = b[n:]
-
-		if field := m.field(number, kind); field != nil {
-			*field, n = protowire.ConsumeVarint(b)
-		} else {
-			n = protowire.ConsumeFieldValue(number, kind, b)
-		}
-		if n < 0 {
-			return Metadata{}, protowire.ParseError(n)
-		}
-		b = b[n:]
-	}
-	return m, nil
+func (m Metadata) message() *etcdserverpb.Metadata {
+	return &etcdserverpb.Metadata{NodeID: &m.MemberID, ClusterID: &m.ClusterID}
 }

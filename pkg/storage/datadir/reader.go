@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -361,10 +362,11 @@ func (r *Reader) decode(pos Position, raw *walpb.Record) (Record, error) {
 }
 
 func (r *Reader) decodeMetadata(data []byte) (*Metadata, error) {
-	m, err := decodeMetadata(data)
-	if err != nil {
+	var stored etcdserverpb.Metadata
+	if err := proto.Unmarshal(data, &stored); err != nil {
 		return nil, err
 	}
+	m := Metadata{MemberID: stored.GetNodeID(), ClusterID: stored.GetClusterID()}
 	if r.metadata != nil && *r.metadata != m {
 		return nil, fmt.Errorf("the WAL belongs to member %x in cluster %x, but continues as the WAL of member %x in cluster %x",
 			r.metadata.MemberID, r.metadata.ClusterID, m.MemberID, m.ClusterID)

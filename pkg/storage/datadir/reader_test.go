@@ -57,7 +57,7 @@ func sampleLog() (l log, ends []int) {
 		mark := func() { ends = append(ends, len(w.buf)) }
 		w.record(recordCRC, nil)
 		mark()
-		w.record(recordMetadata, Metadata{MemberID: 7, ClusterID: 9}.encode())
+		w.message(recordMetadata, Metadata{MemberID: 7, ClusterID: 9}.message())
 		mark()
 		w.message(recordSnapshot, &walpb.Snapshot{Index: new(index), Term: new(uint64(1))})
 		mark()
@@ -253,7 +253,7 @@ func TestReaderRefusesForeignRecords(t *testing.T) {
 		text string
 	}{
 		{"unknown type", func(w *walEncoder) { w.record(6, nil) }, "unknown type 6"},
-		{"other member", func(w *walEncoder) { w.record(recordMetadata, Metadata{8, 9}.encode()) }, "continues as the WAL of member 8"},
+		{"other member", func(w *walEncoder) { w.message(recordMetadata, Metadata{8, 9}.message()) }, "continues as the WAL of member 8"},
 		{"change of the configuration as a state", func(w *walEncoder) {
 			w.message(recordState, &raftpb.Entry{Type: raftpb.EntryConfChange.Enum(), Data: []byte{1}})
 		}, "unexpected type"},
@@ -266,7 +266,7 @@ func TestReaderRefusesForeignRecords(t *testing.T) {
 			t.Parallel()
 			w := &walEncoder{}
 			w.record(recordCRC, nil)
-			w.record(recordMetadata, Metadata{7, 9}.encode())
+			w.message(recordMetadata, Metadata{7, 9}.message())
 			tc.add(w)
 			_, _, err := log{w.buf}.read(t)
 			if !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), tc.text) {
@@ -280,7 +280,7 @@ func TestReaderSegments(t *testing.T) {
 	t.Parallel()
 	w := &walEncoder{}
 	w.record(recordCRC, nil)
-	w.record(recordMetadata, Metadata{7, 9}.encode())
+	w.message(recordMetadata, Metadata{7, 9}.message())
 	data := &fstest.MapFile{Data: w.buf}
 	whole := &fstest.MapFile{Data: append(slices.Clone(w.buf), make([]byte, wal.SegmentSizeBytes)...)}
 	for _, tc := range []struct {

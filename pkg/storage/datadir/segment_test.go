@@ -20,7 +20,7 @@ import (
 func writesLog(writes int) (l log, ends []int) {
 	w := &walEncoder{}
 	w.record(recordCRC, nil)
-	w.record(recordMetadata, Metadata{MemberID: 7, ClusterID: 9}.encode())
+	w.message(recordMetadata, Metadata{MemberID: 7, ClusterID: 9}.message())
 	for i := range uint64(writes) {
 		for index := 2*i + 1; index <= 2*i+2; index++ {
 			w.message(recordEntry, &raftpb.Entry{Index: new(index), Term: new(uint64(2)), Data: bytes.Repeat([]byte{0xAB}, 1500)})
@@ -113,7 +113,7 @@ func TestReaderTornLargeRecord(t *testing.T) {
 	need.Long(t)
 	w := &walEncoder{}
 	w.record(recordCRC, nil)
-	w.record(recordMetadata, Metadata{MemberID: 7, ClusterID: 9}.encode())
+	w.message(recordMetadata, Metadata{MemberID: 7, ClusterID: 9}.message())
 	before := len(w.buf)
 	w.message(recordEntry, &raftpb.Entry{Index: new(uint64(1)), Term: new(uint64(2)), Data: bytes.Repeat([]byte{0xAB, 1, 2}, 1<<20)})
 	at := (before + 1<<20) / 512 * 512

@@ -8,6 +8,8 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 )
 
@@ -58,8 +60,5 @@ func Quote(s string) string { return notation.ShellWord(s) }
 
 // Count formats a number of things: "1 node", "2 nodes".
 func Count(n int, thing string) string {
-	if n == 1 {
-		return "1 " + thing
-	}
-	return fmt.Sprintf("%d %ss", n, thing)
+	return fmt.Sprintf("%d %s", n, english.PluralWord(n, thing, ""))
 }

@@ -22,7 +22,7 @@ const introduction = `kubectl-etcd_restore and etcdctl-snapshot-x contain code o
 
 // Names of files, such as LICENSE.txt, but not license.go.
 var (
-	license = regexp.MustCompile(`^((UN)?LICEN[CS]E|COPYING)|^(?i:licen[cs]e(\.md|\.txt)?)$`)
+	license = regexp.MustCompile(`^((UN|GO_)?LICEN[CS]E|COPYING)|^(?i:licen[cs]e(\.md|\.txt)?)$`)
 	notice  = regexp.MustCompile(`^(NOTICE|PATENTS|COPYRIGHT)|^(?i:notice(\.md|\.txt)?)$`)
 )
 

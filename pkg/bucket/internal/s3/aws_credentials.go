@@ -112,10 +112,10 @@ func (f *finder) any(ctx context.Context) (aws.Credentials, error) {
 	return f.machine(ctx)
 }
 
-// own returns the key of the selected profile, or else one in variables that only AWS's SDKs read.
+// own returns the key of the selected profile. If that has none, a secret without its ID in the variables is an error.
 func (f *finder) own(ctx context.Context) (aws.Credentials, error) {
 	found, err := f.plain(ctx, f.profile)
-	if errors.Is(err, errUnset) && f.variable("AWS_SECRET_ACCESS_KEY", "AWS_ACCESS_KEY", "AWS_SECRET_KEY") != "" {
+	if errors.Is(err, errUnset) && f.variable("AWS_SECRET_ACCESS_KEY") != "" {
 		return f.environment()
 	}
 	return found, err
@@ -123,8 +123,8 @@ func (f *finder) own(ctx context.Context) (aws.Credentials, error) {
 
 // environment returns the key in variables, or an error if one half is missing or has quotes.
 func (f *finder) environment() (aws.Credentials, error) {
-	id := f.variable("AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY")
-	secret := f.variable("AWS_SECRET_ACCESS_KEY", "AWS_SECRET_KEY")
+	id := f.variable("AWS_ACCESS_KEY_ID")
+	secret := f.variable("AWS_SECRET_ACCESS_KEY")
 	for _, half := range [][2]string{{"AWS_ACCESS_KEY_ID", id}, {"AWS_SECRET_ACCESS_KEY", secret}} {
 		if half[1] == "" {
 			return aws.Credentials{}, fmt.Errorf("%w: %s is missing", store.ErrSetting, half[0])

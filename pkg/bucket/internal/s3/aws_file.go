@@ -38,7 +38,7 @@ type file struct {
 // scan reads a file. It returns an error if the module would assign lines to the wrong section.
 func scan(text []byte, credentials bool) (f file, err error) {
 	f = file{map[string]map[string]string{}, map[string]error{}}
-	if !bytes.Equal(bounded.DecodeText(text), text) {
+	if bytes.IndexByte(text, 0) >= 0 || !bytes.Equal(bounded.DecodeText(text), text) {
 		return f, errors.New("it is not in UTF-8, or begins with a byte order mark")
 	}
 

@@ -26,11 +26,10 @@ func TestEditedPlans(t *testing.T) {
 	t.Parallel()
 	const plan = `{"apiVersion":"etcd-restore/v1","kind":"NodePlan"}`
 	encodings := map[string]encoding.Encoding{
-		"UTF-8":                encoding.Nop,
-		"UTF-8 with a BOM":     unicode.UTF8BOM,
-		"UTF-16":               unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
-		"UTF-16, big endian":   unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
-		"UTF-16 without a BOM": unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
+		"UTF-8":              encoding.Nop,
+		"UTF-8 with a BOM":   unicode.UTF8BOM,
+		"UTF-16":             unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
+		"UTF-16, big endian": unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
 	}
 
 	for _, top := range []string{"", "\r\n", "---\n", "# approved\r\n\r\n--- # by Zoë\r\n", strings.Repeat("# a long review\n", 1000)} {
