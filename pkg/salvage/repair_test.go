@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"go.etcd.io/bbolt"
+
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
@@ -176,6 +178,7 @@ func TestRepair(t *testing.T) {
 			}
 		})
 	}
+	t.Run("state of an archive", r.testArchivedBase)
 	if need.FewerCases(t) {
 		return
 	}
@@ -216,6 +219,69 @@ func TestRepair(t *testing.T) {
 	t.Run("no log", r.testNoLog)
 	t.Run("lost users", r.testLostUsers)
 	t.Run("second salvage", r.testSecondSalvage)
+}
+
+// asArchived returns a database as an archive rebuilds it: without an index, and with only the last record of each existing key.
+func asArchived(t *testing.T, state []byte) string {
+	t.Helper()
+	path := tempFile(t, state)
+	db, err := bbolt.Open(path, 0o600, nil)
+	kit.Must(t, err)
+	kit.Must(t, db.Update(func(tx *bbolt.Tx) error {
+		keys, meta := tx.Bucket([]byte(schema.KeyBucket)), tx.Bucket([]byte(schema.MetaBucket))
+		var end int64
+		var dropped [][]byte
+		seen := map[string]bool{}
+		cursor := keys.Cursor()
+		for k, v := cursor.Last(); k != nil; k, v = cursor.Prev() {
+			at, err1 := schema.ParseRevision(k)
+			kv, err2 := schema.ParseKeyValue(v)
+			kit.Must(t, err1, err2)
+			end = max(end, at.Main)
+			if seen[string(kv.Key)] || at.Tombstone && at.Main < end {
+				dropped = append(dropped, bytes.Clone(k))
+			}
+			seen[string(kv.Key)] = true
+		}
+		for _, k := range dropped {
+			kit.Must(t, keys.Delete(k))
+		}
+		kit.Must(t, meta.Put([]byte(schema.ScheduledCompactKey), schema.Revision{Main: end}.Key()))
+		return meta.Put([]byte(schema.ConsistentIndexKey), schema.Index(0))
+	}), db.Close())
+	return path
+}
+
+// testArchivedBase loses the root and a leaf below the compaction. The states of the archive are from before and after it.
+func (r *recording) testArchivedBase(t *testing.T) {
+	_, want := readResult(t, tempFile(t, r.Snapshot))
+	cfg := r.damaged(t, func(l layout) {
+		clear(l.root())
+		l.wipe(r.oldKey())
+	})
+	cfg.AllowDataLoss = true
+	if alone, _ := salvaged(t, cfg); alone.Complete {
+		t.Fatal("the damage loses no key")
+	}
+
+	step := len(r.States) / 8
+	complete := 0
+	for i := 0; i < len(r.States)-2; i += step {
+		cfg.Base = asArchived(t, r.States[i])
+		report, path := salvaged(t, cfg)
+		_, got := readResult(t, path)
+		switch {
+		case report.Complete && got != want:
+			t.Errorf("state %d: the complete result has other content", i)
+		case report.Complete:
+			complete++
+		case i >= r.Compacts: // the pages continue it
+			t.Errorf("state %d: %q", i, report.Loss.Details())
+		}
+	}
+	if complete < 4 {
+		t.Errorf("only %d results are complete", complete)
+	}
 }
 
 func (r *recording) testOlderSnapshot(t *testing.T) {

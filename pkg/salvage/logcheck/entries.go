@@ -42,6 +42,7 @@ type comparison struct {
 	writeTerm uint64 // of the last entry with operations on keys
 
 	compaction position // last entry that may have compacted the database
+	thinned    bool     // any entry may have compacted it, see Database.Thinned
 	revocation position // last entry that may have revoked any lease
 	reopened   position // last entry that may have ended an alarm or the authentication
 
@@ -64,6 +65,10 @@ func newComparison(final *state) *comparison {
 // add adds the next entry of the log.
 func (c *comparison) add(e entry) {
 	c.now++
+	if c.thinned {
+		c.compaction = c.now
+	}
+
 	r := e.request
 	ops := datadir.Operations(r)
 	if len(ops) > 0 {

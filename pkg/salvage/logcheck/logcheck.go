@@ -68,6 +68,7 @@ type Database struct {
 	AuthIndex           uint64 // last entry that users and roles contain
 	Compacted, Finished int64  // revisions of the last scheduled and the last finished compaction
 	Guessed             bool   // a repair has estimated Compacted, or could not recover all records
+	Thinned             bool   // a backup has dropped the replaced records up to Compacted, so no entry requests that
 
 	Entries func(visit func(bucket string, k, v []byte) error) error // of all buckets except the key bucket
 	Records func(visit func(schema.Revision, []byte) error) error    // in order
@@ -90,6 +91,7 @@ func (db Database) Compare(ctx context.Context, walDir string, log *datadir.Info
 	}
 
 	c := newComparison(final)
+	c.thinned = db.Thinned
 	if MayBeAhead(db.Facts.Term, db.Facts.ClusterVersion) {
 		c.ahead = &lookahead{after: db.AuthIndex}
 	}

@@ -9,7 +9,7 @@ import "fmt"
 // A mark needs no request if it is older than the log, like the mark of a restore. Then it is below all revisions that the
 // log has written. It can only be above the last record if its compaction has finished.
 func (c *comparison) checkMarks(db Database, from int64) error {
-	if db.Guessed {
+	if db.Guessed || db.Thinned {
 		return nil
 	}
 	for _, mark := range []int64{c.compacted, c.finished} {

@@ -32,6 +32,7 @@ type Plan struct {
 	damaged  []string // names of buckets that lack entries
 
 	earlier      bool // the result is the state at the end of a log that has lost later entries
+	onOlder      bool // the records begin with all those of the older snapshot, and have its compaction
 	guessed      bool // the result is partial
 	unconfirmed  bool // leaves outside of the holes may be stale, too
 	final        bool // no replay changes keys, so there is nothing to confirm
@@ -127,7 +128,8 @@ func (r *Remains) tryGuesses(ctx context.Context, roots []*root, to uint64, doub
 func (r *Remains) tryProven(ctx context.Context, roots []*root, to uint64, replay func(*Plan) error) error {
 	return r.tryPlans(ctx, roots, to, replay,
 		func(p *Plan) bool { return p.prove(p.keepUpToAnchor) },
-		func(p *Plan) bool { return p.prove(p.keepWholeTree) })
+		func(p *Plan) bool { return p.prove(p.keepWholeTree) },
+		func(p *Plan) bool { return p.prove(p.keepOlder) })
 }
 
 // prove selects the records with keep, and reports whether the plan has no doubt.
@@ -308,7 +310,7 @@ func (p *Plan) compare(ctx context.Context) error {
 
 	db := logcheck.Database{
 		Name: "the rest of the database", Facts: p.facts(), AuthIndex: p.root.index, Compacted: p.root.compacted,
-		Guessed: p.guessed, Entries: p.entries,
+		Guessed: p.guessed, Thinned: p.onOlder, Entries: p.entries,
 		Records: func(visit func(schema.Revision, []byte) error) error {
 			return p.eachBatch(ctx, func(batch []*record) error {
 				for _, rec := range batch {
