@@ -42,14 +42,17 @@ func addContainer(found *node.Failure, p *corev1.Pod, status corev1.ContainerSta
 		}
 	}
 
+	found.Pending = unscheduled(p)
 	if waiting := status.State.Waiting; waiting != nil && waiting.Message != "" && waiting.Reason != "CrashLoopBackOff" {
-		found.KubeletErrors = []string{service.ShortenError(waiting.Message)}
+		found.Pending = service.ShortenError(waiting.Message)
+		found.KubeletErrors = []string{found.Pending}
 	}
 
 	last := cmp.Or(status.State.Terminated, status.LastTerminationState.Terminated)
 	if last == nil || status.State.Running != nil {
 		return
 	}
+	found.ExitCode = last.ExitCode
 	found.OutOfMemory = last.Reason == "OOMKilled"
 	if last.Reason == "StartError" || last.Reason == "ContainerCannotRun" { // otherwise the message may be a part of the log
 		found.EtcdErrors = []string{service.ShortenError(last.Message)}

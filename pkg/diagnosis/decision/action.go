@@ -75,6 +75,9 @@ func Starts() []Kind {
 	return []Kind{StartRuntime, StartKubelet, RestartKubelet, StartEtcd, RestartComponent, DisableSwap, SetHostname, EndLeftover, GiveData}
 }
 
+// ReplaceEvents gives Node a new member of the etcd for events, which copies the data of the other members.
+const ReplaceEvents Kind = "replace events member"
+
 // MarkControlPlane gives the Node object of Node the label of the control plane.
 const MarkControlPlane Kind = "mark control plane"
 

@@ -67,7 +67,7 @@ func (c *ControlPlane) restartHanging(hanging []*Node) (a advice) {
 		r := n.Report
 		k, known := r.container(nodesetup.EtcdComponent).Get()
 		loading := known && r.startedWithin(k.Started, loadTime)
-		if !loading && r.Etcd.Error == "" && !r.distrusted() && !r.whyStopped().explainsHanging() {
+		if !loading && r.Etcd.Error == "" && !r.distrusted() && !r.whyStopped().explainsHanging() && !r.IsCutOff() {
 			a.Add(decision.RestartComponent, n.Name, nodesetup.EtcdComponent)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 )
@@ -80,6 +81,12 @@ func (r *Report) unusableBackends() (all []problem) {
 	return all
 }
 
+// unusableSentences returns a sentence for each error with which API servers cannot use any URL of a backend.
+func (c *ControlPlane) unusableSentences() []string {
+	broken := slices.DeleteFunc(c.apiServers(), func(n *Node) bool { return n.Report == nil || len(n.Report.unusableBackends()) == 0 })
+	return onEach(broken, func(r *Report) string { return r.unusableBackends()[0].message })
+}
+
 // listener is an etcd that is configured on a node.
 type listener struct {
 	node               *Node
@@ -98,7 +105,7 @@ func (c *ControlPlane) listeners(b backend) (all []listener, complete bool) {
 		case b.isMain() && n.Member != nil:
 			all = append(all, listener{n, r.Etcd.ListenClientURLs, r.Etcd.ClientURLs, n.State == Serving && !r.Health.hasSlowDisk()})
 		case b[0].Resource == "/events" && r.Events != nil:
-			all = append(all, listener{n, r.Events.ListenClientURLs, r.Events.ClientURLs, r.mayRun(node.EventsComponent)})
+			all = append(all, listener{n, r.Events.ListenClientURLs, r.Events.ClientURLs, r.eventsServe()})
 		}
 	}
 	return all, complete && len(all) > 0 && !slices.ContainsFunc(all, func(l listener) bool { return !l.runs })
@@ -138,7 +145,13 @@ func (n *Node) hasHost(host string) bool {
 type breakage struct {
 	blocked backend // an etcd runs there
 	wrong   backend // no etcd is configured there
+	foreign backend // an etcd of another cluster answers there
 	unknown backend
+}
+
+// leadsElsewhere reports whether the etcd of a link is known not to be a member.
+func (c *ControlPlane) leadsElsewhere(link node.Link) bool {
+	return link.ClusterID != "" && c.ClusterID != "" && link.ClusterID != c.ClusterID
 }
 
 func (c *ControlPlane) breakageOf(n *Node, b backend) (found breakage) {
@@ -148,8 +161,11 @@ func (c *ControlPlane) breakageOf(n *Node, b backend) (found breakage) {
 		at := slices.IndexFunc(listeners, func(l listener) bool { return l.serves(n, link.URL) })
 		excluded := slices.ContainsFunc(c.withClients(), func(o *Node) bool { return o.Excluded && o.hasHost(hostOf(link.URL)) })
 		switch {
+		case link.Error == "" && b.isMain() && c.leadsElsewhere(link):
+			link.Error = "it belongs to cluster " + link.ClusterID + ", but these members to " + c.ClusterID
+			found.foreign = append(found.foreign, link)
 		case link.Error == "", link.TLS && n.Report.hasBadServerCertificate(), excluded && usable:
-		case at >= 0 && listeners[at].runs, link.TLS:
+		case at >= 0 && listeners[at].runs, link.TLS && !complete:
 			found.blocked = append(found.blocked, link)
 		case complete:
 			found.wrong = append(found.wrong, link)
@@ -175,11 +191,16 @@ func (c *ControlPlane) brokenLinks(n *Node) (all []problem) {
 		return nil
 	}
 
+	all = c.silentEvents(n.Report)
 	server := n.Report.program(nodesetup.APIServerComponent)
 	for _, b := range n.Report.backends() {
 		found := c.breakageOf(n, b)
 		if len(found.blocked) > 0 {
 			all = append(all, server.blocked(found.blocked))
+		}
+		if len(found.foreign) > 0 { // only the user knows which cluster has the right data
+			steps := server.edit("correct --etcd-servers, or name the hosts of that etcd in --ssh")
+			all = append(all, problem{message: found.foreign.clause(), steps: steps, link: true})
 		}
 		if len(found.unknown) > 0 {
 			steps := server.edit("start etcd at that URL, or correct --" + b.flag())
@@ -235,6 +256,9 @@ func (c *ControlPlane) wrongURLs(n *Node, b, wrong backend) problem {
 	message := wrong.clause() + "; etcd listens at " + notation.List(candidates)
 
 	proven := c.provenURLs(r, b, candidates)
+	if len(proven) == 0 && wrong[0].TLS { // the URL may be another name of a member
+		return r.program(nodesetup.APIServerComponent).blocked(wrong)
+	}
 	if len(proven) == 0 {
 		steps := r.program(nodesetup.APIServerComponent).edit("correct --" + b.flag() + ", if that etcd belongs to this cluster")
 		return problem{message: message, steps: steps, link: true}
@@ -303,6 +327,37 @@ func (c *ControlPlane) Untried(n *Node) (urls []string) {
 		}
 	}
 	return urls
+}
+
+// IsCutOff reports whether the node's etcd runs, and cannot connect to enough voters for a quorum. Its errors only follow from that.
+func (r *Report) IsCutOff() bool {
+	var voters, reached int
+	for _, m := range r.Data.Members {
+		if !m.Learner {
+			voters++
+			reached += oneIf(!r.cannotReach(&m))
+		}
+	}
+	return voters > 0 && reached < safety.Majority(voters)
+}
+
+// cannotReach reports whether the node has failed to connect to the peer URL of a member.
+func (r *Report) cannotReach(m *Member) bool {
+	return slices.ContainsFunc(r.failure().UnreachedPeers, func(link node.Link) bool { return slices.Contains(m.PeerURLs, link.URL) })
+}
+
+// cutOffFrom returns the running voters, if they cannot reach any of some nodes, and these do not answer this machine either.
+func (c *ControlPlane) cutOffFrom(hidden []*Node) []*Node {
+	running := c.votersIn(Serving, NoLeader, Hanging, NoAnswer)
+	for _, n := range running {
+		mayBeUp := func(peer *Node) bool {
+			return peer.State != Unreached || peer.Member == nil || !n.Report.cannotReach(peer.Member)
+		}
+		if !n.Report.IsCutOff() || slices.ContainsFunc(hidden, mayBeUp) {
+			return nil
+		}
+	}
+	return running
 }
 
 // blockedPeers returns a sentence for each member that cannot connect to a peer whose etcd is running.

@@ -33,30 +33,6 @@ func (r *Report) componentsDown() (all []problem) {
 	return all
 }
 
-// eventsDown returns the problem of an etcd for events that does not run. A start without its data could begin a second cluster.
-func (r *Report) eventsDown() []problem {
-	p := r.program(node.EventsComponent)
-	if r.Events == nil || !r.Root || r.mayRun(p.name) {
-		return nil
-	}
-
-	const replace = "remove its member from the etcd for events, add it again, empty its data directory, and set --initial-cluster-state=existing"
-	manual := func(message, fix string) []problem {
-		return []problem{{message: message, steps: fixThen(r.logs(p.name), fix, p.retry()...), link: true}}
-	}
-
-	switch why := p.whyDown(); {
-	case why == p.whyNoPods():
-		return nil
-	case !r.Events.HasData:
-		return manual("the etcd for events has no data, and "+p.clause(why), replace)
-	case why == crashing:
-		return manual(p.clause(why), "correct its flags in "+p.settings()+"; or, if it has lost data, "+replace)
-	default:
-		return []problem{p.problem(why)}
-	}
-}
-
 // works reports whether the API server or a controller runs, and is not known to be unready.
 func (p program) works() bool {
 	if p.name == nodesetup.APIServerComponent && p.APIServer.Unready() {

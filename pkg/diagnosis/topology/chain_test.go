@@ -102,8 +102,35 @@ func TestFirstBrokenLink(t *testing.T) {
 		},
 		"events without data": {
 			changes{noEtcd, withEvents("exited", false), links(node.Link{URL: own}, failsAt(events, "/events"))},
-			"the etcd for events has no data",
+			"the etcd for events has no data", on(decision.ReplaceEvents, ""),
+		},
+		"events with lost writes": {
+			changes{noEtcd, withEvents("exited", true), links(node.Link{URL: own}, failsAt(events, "/events")), func(r *topology.Report) {
+				r.Events.Container.LastWords = "panic: tocommit(9) is out of range"
+			}},
+			"cannot continue with its data", on(decision.ReplaceEvents, ""),
+		},
+		"events without a vote": {
+			changes{noEtcd, withEvents("running", true), links(node.Link{URL: own}, failsAt(events, "/events")), func(r *topology.Report) {
+				r.Events.Link = node.Link{ClusterID: "e1", Learner: true, Error: "it has no leader"}
+			}},
+			"has no vote", on(decision.ReplaceEvents, ""),
+		},
+		"events that hang": {
+			changes{noEtcd, withEvents("running", true), links(node.Link{URL: own}, failsAt(events, "/events")), func(r *topology.Report) {
+				r.Events.Link = failsAt(events, "")
+			}},
+			"the etcd for events is running, but does not serve",
 			decision.Action{Kind: decision.Command},
+		},
+		"another cluster": {
+			changes{links(node.Link{URL: "https://10.0.0.9:2379", ClusterID: "c9"})},
+			"it belongs to cluster c9",
+			decision.Action{Kind: decision.Command},
+		},
+		"another machine at the old address": {
+			changes{noEtcd, links(node.Link{URL: "https://10.0.0.9:2379", Error: "unknown authority", TLS: true}), tried(node.Link{URL: own, ClusterID: "c1", OwnData: true})},
+			"unknown authority", setFlag("etcd-servers", own),
 		},
 		"etcd is back":   {changes{noEtcd, links(node.Link{URL: own})}, "has not recovered yet", on(decision.RestartKubelet, "")},
 		"a typo":         {changes{exits(1, "Error: unknown flag: --audit", node.ProgramFailure{})}, "unknown flag: --audit", on(decision.FixProgram, server)},
@@ -215,6 +242,70 @@ func TestBlockedPeerIsNamed(t *testing.T) {
 	input.Answers[0].Report.Failure = &node.Failure{UnreachedPeers: []node.Link{{URL: "https://10.0.0.2:2380", Error: "no route to host"}}}
 	if v := newPlane(t, input, topology.Choice{}).Verdict; !strings.HasPrefix(v.Message, "cp1 cannot connect to the running etcd on cp2: no route to host.") {
 		t.Error(v.Message)
+	}
+}
+
+// TestCutOff checks that a member which reaches no peer ends the doubt whether etcd is up.
+func TestCutOff(t *testing.T) {
+	t.Parallel()
+	peers := []node.Link{failsAt("https://10.0.0.2:2380", ""), failsAt("https://10.0.0.3:2380", "")}
+	for _, tc := range []struct {
+		size      int
+		situation string
+		unreached int
+		state     string
+		begins    string
+	}{
+		{3, "cp1 leaderless, cp2 cp3 off, no API", 2, topology.StateDown, "cp1 cannot connect to cp2 and cp3, so it has no quorum."},
+		{3, "cp1 hangs, cp2 cp3 off, no API", 2, topology.StateDown, "cp1 cannot connect to cp2 and cp3, so it has no quorum."},
+		{3, "cp1 leaderless, cp2 cp3 off, no API", 1, topology.StateUnknown, "It is not known"},
+		{3, "cp1 leaderless, cp2 cp3 not asked, no API", 2, topology.StateUnknown, "It is not known"},
+		{2, "cp1 hangs, cp2 off, no API", 1, topology.StateDown, ""},
+	} {
+		input := topologytest.Situation(t, tc.size, tc.situation)
+		input.Answers[0].Report.Failure = &node.Failure{UnreachedPeers: peers[:tc.unreached]}
+		c := newPlane(t, input, topology.Choice{})
+		if v := c.Verdict; v.State != tc.state || !strings.HasPrefix(v.Message, tc.begins) {
+			t.Errorf("%s: %+v", tc.situation, v)
+		}
+		if c.Verdict.State == topology.StateDown && (len(c.MayContinue()) == 2) != (tc.size == 3) {
+			t.Errorf("%s: a restore needs the assertion for %q", tc.situation, c.MayContinue())
+		}
+	}
+}
+
+// TestCauseWithoutKubelet checks the links below etcd in a unit and in a StatefulSet.
+func TestCauseWithoutKubelet(t *testing.T) {
+	t.Parallel()
+	inUnit := func(input *topology.Input) { topologytest.OnOwnHosts(input, 1, true) }
+	for _, tc := range []struct {
+		runner  func(*topology.Input)
+		failure node.Failure
+		cause   string
+	}{
+		{inUnit, node.Failure{Etcd: &node.FailedUnit{Restarting: true, Result: "core-dump", ExitCode: 11}}, "dies of SIGSEGV"},
+		{inUnit, node.Failure{Etcd: &node.FailedUnit{Restarting: true, Result: "exit-code", ExitCode: 203}}, "cannot be executed"},
+		{topologytest.InPods, node.Failure{ExitCode: 132}, "dies of SIGILL"},
+		{topologytest.InPods, node.Failure{Pending: `Back-off pulling image "etcd:3.9"`}, "the pod cannot start: Back-off pulling image"},
+	} {
+		input := topologytest.Situation(t, 1, "cp1 stopped, no API")
+		tc.runner(&input)
+		input.Answers[0].Report.Failure = &tc.failure
+		d := newPlane(t, input, topology.Choice{}).Decision()
+		if !strings.Contains(d.Reasons[0], tc.cause) || d.Has(decision.Plan) {
+			t.Errorf("%s: %+v", tc.cause, d)
+		}
+	}
+}
+
+func TestExternalEtcdBeginsWithBrokenLink(t *testing.T) {
+	t.Parallel()
+	input := silent("cp1")
+	topologytest.OnOwnHosts(&input, 1, true)
+	input.Answers = input.Answers[1:]
+	input.Answers[0].Report.APIServer.Links = []node.Link{failsAt(clientURL(0), "")}
+	if d := newPlane(t, input, topology.Choice{}).Decision(); !strings.Contains(d.Reasons[0], "in its --etcd-servers") {
+		t.Errorf("%+v", d)
 	}
 }
 

@@ -101,17 +101,24 @@ func (c *ControlPlane) undetermined() *decision.Decision {
 	}
 
 	voters := len(anew) == 0 && c.Verdict.Voters > 0 // else the cluster may have had other members
-	nodes := existing(c.mayServe(voters))
+	nodes := slices.DeleteFunc(existing(c.mayServe(voters)), func(n *Node) bool { return n.State == Hanging && n.Report.IsCutOff() })
 	hidden := existing(c.hiddenNodes(voters))
 	tooFew := len(anew) == 0 && len(nodes) < c.Verdict.Quorum
 	if len(hidden) == 0 || tooFew {
 		return nil
 	}
 
-	a.Say(doubtSentence(anew, nodes))
+	state := StateUnknown
+	sentence := doubtSentence(anew, nodes)
+	if cut := c.cutOffFrom(hidden); len(cut) > 0 && len(anew) == 0 {
+		state = StateDown
+		sentence = fmt.Sprintf("%s cannot connect to %s, so %s no quorum.", list(cut), list(hidden), plural(len(cut), "it has", "they have"))
+	}
+
+	a.Say(sentence)
 	a.Append(start(slices.DeleteFunc(c.votersIn(Stopped), func(n *Node) bool { return n.Report.cleared() })...))
 	a.Append(c.findOut(nodes))
-	return c.restoreIfGone(a, hidden).In(StateUnknown)
+	return c.restoreIfGone(a, hidden).In(state)
 }
 
 // doubtSentence says what is not known while some nodes may serve. anew has the nodes that have started an empty cluster.

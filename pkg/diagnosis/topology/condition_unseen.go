@@ -15,6 +15,7 @@ func (c *ControlPlane) external() *decision.Decision {
 	}
 
 	var a advice
+	a.Say(c.unusableSentences()...)
 	a.Sayf("etcd runs on other hosts: the API servers use %s. Connect to these hosts, too.", strings.Join(urls, ", "))
 	a.Add(decision.Ask, "", strings.Join(hostsOf(urls), " "))
 	return a.In(StateExternal)

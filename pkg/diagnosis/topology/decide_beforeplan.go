@@ -61,7 +61,7 @@ func (c *ControlPlane) planOrPrepare(plan decision.Action, state string) advice 
 	}
 
 	a.Then(decision.LeaveOut)
-	if state != StateUnknown { // that decision names the condition
+	if state != StateUnknown && len(existing(c.hiddenNodes(true))) < c.Verdict.Quorum { // otherwise the decision names the condition
 		a.Sayf("A restore without %s needs your confirmation that the old data will never run there again.", notation.List(left))
 	}
 	return a

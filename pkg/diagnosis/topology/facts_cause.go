@@ -35,6 +35,7 @@ const (
 
 	manifestUnusable
 	unitMasked
+	podPending // of a StatefulSet: it has no node, or its container cannot be created
 
 	imageTooOld
 	imageMissing
@@ -157,6 +158,8 @@ func (p program) whyItFails() cause {
 	switch {
 	case own.Unit.IsMasked():
 		return unitMasked
+	case f.Pending != "":
+		return podPending
 	case p.isEtcd() && f.ImageTooOld():
 		return imageTooOld
 	case own.MissingImage != "" && slices.ContainsFunc(f.KubeletErrors, pullFailure.MatchString):
@@ -173,7 +176,7 @@ func (p program) whyItFails() cause {
 		return fileNotMounted
 	case p.isEtcd() && strings.Contains(p.lastError(), service.Removal):
 		return memberRemoved
-	case p.fatalSignal() != "", notAProgram.MatchString(p.ending()):
+	case p.fatalSignal() != "", notAProgram.MatchString(p.ending()), own.Unit != nil && own.Unit.ExitCode == execFailed:
 		return programDamaged
 	case p.endsOnRequest():
 		return stoppedByKubelet
@@ -212,12 +215,25 @@ func (p program) lostItsBackend() bool {
 // fatalSignal returns the name of a signal that has killed a program before it could log anything, or "". A running Go program
 // prints a trace for each of them.
 func (p program) fatalSignal() string {
+	const bySignal = 128 // a container's exit code is this plus the number of the signal
+	names := map[int32]string{4: "SIGILL", 7: "SIGBUS", 11: "SIGSEGV"}
 	c := p.component(p.name)
-	if k := c.Container; k != nil && k.State == string(cri.Exited) && k.LastWords == "" && len(p.facts().Errors) == 0 && !c.outdated() {
-		return map[int32]string{128 + 4: "SIGILL", 128 + 7: "SIGBUS", 128 + 11: "SIGSEGV"}[k.ExitCode]
+	own := p.facts()
+
+	switch k := c.Container; {
+	case len(own.Errors) > 0:
+	case own.Unit != nil && (own.Unit.Result == "signal" || own.Unit.Result == "core-dump"):
+		return names[own.Unit.ExitCode]
+	case p.runner(p.name).ByController():
+		return names[p.failure().ExitCode-bySignal]
+	case k != nil && k.State == string(cri.Exited) && k.LastWords == "" && !c.outdated():
+		return names[k.ExitCode-bySignal]
 	}
 	return ""
 }
+
+// execFailed is the exit code with which systemd reports that it cannot execute the program of a unit.
+const execFailed = 203
 
 // needsFix reports whether a start is useless until the user has changed something.
 func (k cause) needsFix() bool {

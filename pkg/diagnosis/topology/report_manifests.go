@@ -43,6 +43,8 @@ type Events struct {
 	ClientURLs       []string `json:"clientURLs"`
 	ListenClientURLs []string `json:"listenClientURLs"`
 	HasData          bool     `json:"hasData"`
+
+	Link node.Link `json:"link,omitzero"` // from its node to it; absent if the node has no certificate that it accepts
 }
 
 func eventsOf(f *node.Facts) *Events {
@@ -58,7 +60,7 @@ func eventsOf(f *node.Facts) *Events {
 		c.Changed = notation.TimeField(e.File.Changed)
 		c.Container = ContainerOf(pods, e.Container.Name)
 	}
-	return &Events{c, notation.ListField(e.ClientURLs), notation.ListField(e.ListenClientURLs), e.HasData}
+	return &Events{c, notation.ListField(e.ClientURLs), notation.ListField(e.ListenClientURLs), e.HasData, e.Link}
 }
 
 // Container is the newest container of a component.

@@ -48,6 +48,8 @@ func (p program) clause(k cause) string {
 		return p.manifestClause()
 	case unitMasked:
 		return p.runner(p.name).Name() + " is masked"
+	case podPending:
+		return "the pod cannot start: " + f.Pending
 	case imageTooOld:
 		return f.VersionWords()
 	case imageMissing:
@@ -68,6 +70,9 @@ func (p program) clause(k cause) string {
 		how := "dies of " + p.fatalSignal() + " without any output"
 		if p.fatalSignal() == "" {
 			how = "cannot be executed"
+		}
+		if p.runner(p.name).BySystemd() {
+			return p.name + " " + how + ": the program of its unit is missing or damaged, or is for another processor"
 		}
 		return p.name + " " + how + ": the program in its image is damaged, or is for another processor"
 	case stoppedByKubelet:
@@ -152,6 +157,9 @@ func (p program) fix() []Step {
 	case memberRemoved:
 		return []Step{{Do: DoNote, Arg: "with all nodes, so that this one can rejoin"}, {Do: DoElsewhere, Arg: hint.Plugin("recover").String()}}
 	case programDamaged:
+		if p.runner(p.name).BySystemd() {
+			return p.edit("install the program in ExecStart again, with the same version")
+		}
 		return fixThen("uname -m", "replace the program: remove the containers of "+p.name+" and its image, and pull or load the image again", p.retry()...)
 	case stoppedByKubelet:
 		probe := "correct a probe that does not match --listen-metrics-urls"

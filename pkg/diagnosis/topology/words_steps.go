@@ -49,7 +49,7 @@ func (c *ControlPlane) stepsOf(a decision.Action) []Step {
 	case decision.RenewCertificates, decision.CreateCertificate, decision.RestoreManifest, decision.RevertManifest, decision.MoveStray,
 		decision.SetFlag, decision.SetDataDir, decision.ChangeAddress, decision.PublishDataDir, decision.PublishAddress, decision.GiveData:
 		return byRecover()
-	case decision.EndLeftover: // FixEtcd follows it, and has the steps
+	case decision.EndLeftover, decision.ReplaceEvents: // the next action has the steps
 		return nil
 	case decision.MarkControlPlane:
 		return c.markSteps(n)

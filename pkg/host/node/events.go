@@ -3,10 +3,14 @@ package node
 import (
 	"bytes"
 	"context"
+	"io/fs"
+	"os"
 	"slices"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
+	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/host/service"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
@@ -25,7 +29,8 @@ const EventsComponent = "etcd-events"
 type Events struct {
 	Etcd
 	State   service.UnitState // empty for a static pod
-	HasData bool
+	HasData bool              // it has a WAL, without which etcd starts as a new member
+	Link    Link              // from this node to it; empty if the node has no certificate that it accepts
 }
 
 // events returns the value of Facts.Events.
@@ -38,13 +43,48 @@ func (l *inspector) events(ctx context.Context) *Events {
 			continue
 		}
 
-		found := &Events{Etcd: e, HasData: e.storageKnown() && hasData(l.node.Path(e.Storage.Data.HostPath()))}
+		found := &Events{Etcd: e, HasData: l.hasWAL(&e)}
 		if e.Unit != "" {
 			found.State = l.state(ctx, e.Unit)
 		}
+		found.Link = l.linkTo(ctx, found)
 		return found
 	}
 	return nil
+}
+
+// hasWAL reports whether an etcd is known to have a WAL.
+func (l *inspector) hasWAL(e *Etcd) bool {
+	if !e.storageKnown() {
+		return false
+	}
+	dir := datadir.WALDir(e.Storage.Data.HostPath())
+	if e.Storage.WAL != nil {
+		dir = e.Storage.WAL.HostPath()
+	}
+	segments, _ := fs.Glob(os.DirFS(l.node.Path(dir)), "*.wal") // Glob only fails for an invalid pattern
+	return len(segments) > 0
+}
+
+// linkTo returns the value of Events.Link.
+func (l *inspector) linkTo(ctx context.Context, e *Events) Link {
+	url := nearest(e.ListenClientURLs, e.ClientURLs)
+	cfg, err := e.Client(&l.facts.Manifests, l.node)
+	if err != nil || url == "" || !l.facts.Root {
+		return Link{}
+	}
+	if link := l.test(ctx, cfg, Link{URL: url}, false); !link.TLS {
+		return link
+	}
+	return Link{}
+}
+
+// Client returns the certificates for a client of the etcd for events: the API server's, or its own on a host without one.
+func (e *Events) Client(m *Manifests, node kubeadm.Node) (etcdclient.Config, error) {
+	if cfg, err := m.otherHosts(node); err == nil {
+		return cfg, nil
+	}
+	return clientFromFlags(node, e.File.Manifest, nodesetup.EtcdComponent, "trusted-ca-file", "cert-file", "key-file")
 }
 
 // otherEtcds returns the etcds in the manifests and units of the node, without the main one.

@@ -35,6 +35,10 @@ type Failure struct {
 
 	MissingImage string `json:"missingImage,omitempty"` // etcd's image, if it is not on the node
 
+	// For the pod of a StatefulSet.
+	Pending  string `json:"pending,omitempty"`  // why etcd's container cannot be created
+	ExitCode int32  `json:"exitCode,omitempty"` // of etcd's last container, if none runs
+
 	Programs       []ProgramFailure `json:"programs,omitempty"`       // the components besides the main etcd that do not work
 	UnreachedPeers []Link           `json:"unreachedPeers,omitempty"` // peer URLs to which the node cannot connect, while its etcd runs and does not serve
 

@@ -25,7 +25,7 @@ func (f *Facts) failingPrograms() (names []string) {
 			return err != nil || f.runs(name)
 		})
 	}
-	if f.Events != nil && !f.runs(EventsComponent) {
+	if f.Events != nil && (!f.runs(EventsComponent) || f.Events.Link.Error != "") {
 		names = append(names, EventsComponent)
 	}
 	if f.serverFails() {

@@ -27,6 +27,7 @@ type Link struct {
 	TLS       bool   `json:"tls,omitempty"`       // the error is about a certificate
 	ClusterID string `json:"clusterID,omitempty"` // hexadecimal
 	MemberID  string `json:"memberID,omitempty"`  // hexadecimal
+	Learner   bool   `json:"learner,omitempty"`   // the member has no vote
 	OwnData   bool   `json:"ownData,omitempty"`   // only for a URL that the workstation has asked about: the etcd has the Node and the CA of this node
 }
 
@@ -73,15 +74,17 @@ func (l *inspector) connect(ctx context.Context, links []Link, identify bool) []
 	if err != nil || slices.ContainsFunc([]string{cfg.CAFile, cfg.CertFile, cfg.KeyFile}, isHiddenFile) {
 		return nil
 	}
+	return task.Map(links, func(link Link) Link { return l.test(ctx, cfg, link, identify) })
+}
 
+// test returns a link with its result.
+func (l *inspector) test(ctx context.Context, cfg etcdclient.Config, link Link, identify bool) Link {
 	cfg.DialTimeout = l.cfg.Timeout
 	cfg.RequestTimeout = l.cfg.Timeout
-	return task.Map(links, func(link Link) Link {
-		err := l.ask(ctx, cfg, &link, identify)
-		link.TLS = errors.Is(err, etcdclient.ErrCertificate)
-		link.Error = strings.TrimPrefix(notation.ErrorField(err), link.URL+": ")
-		return link
-	})
+	err := l.ask(ctx, cfg, &link, identify)
+	link.TLS = errors.Is(err, etcdclient.ErrCertificate)
+	link.Error = strings.TrimPrefix(notation.ErrorField(err), link.URL+": ")
+	return link
 }
 
 // isHiddenFile reports whether a file may exist, although a confined helper pod does not see it.
@@ -104,6 +107,7 @@ func (l *inspector) ask(ctx context.Context, cfg etcdclient.Config, link *Link, 
 	status := client.Status(ctx, link.URL)
 	link.ClusterID = notation.IDField(status.ClusterID)
 	link.MemberID = notation.IDField(status.MemberID)
+	link.Learner = status.Learner
 	switch {
 	case errors.Is(status.Err, etcdclient.ErrDenied): // only root may ask for the status
 		return nil

@@ -42,6 +42,7 @@ func table() map[decision.Kind]row {
 		decision.Remove:           {Reconfigure, nil, planRemoval},
 		decision.PublishPeerURL:   {Reconfigure, nil, planPeerURL},
 		decision.Disarm:           {Reconfigure, nil, planDisarm},
+		decision.ReplaceEvents:    {Reconfigure, nil, planEvents},
 		Preflight:                 {Restart, nil, planPreflight},
 
 		decision.RenewCertificates: {Reconfigure, nil, planFiles(nodefiles.RenewCertificates)},

@@ -120,7 +120,7 @@ func e2eParts() []part {
 		}},
 		{name: "e2e-variants", names: []string{
 			"TestAllUnits", "TestUnitsInDocker",
-			"TestEtcdHostsInUnits", "TestEtcdHostsInDocker", "TestEtcdHostsWithEvents",
+			"TestEtcdHostsInUnits", "TestEtcdHostsInDocker", "TestEtcdHostsWithEvents", "TestChainInUnits", "TestEventsMemberInPod",
 		}},
 		{name: "e2e-layouts", names: []string{"TestLayoutsStacked", "TestLayoutsEtcdHosts", "TestLayoutsUnits", "TestLayoutsPlain"}},
 		{name: "e2e-installers", names: []string{"TestInstallers", "TestMinikube"}},

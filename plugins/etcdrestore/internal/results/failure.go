@@ -21,10 +21,15 @@ type NodeFailure struct {
 	APIServerContainer *topology.Container `json:"apiServerContainer,omitempty"` // if it has ended although etcd serves
 }
 
-// Failures returns the failures of the nodes that are not excluded.
+// Failures returns the failures of the nodes that are not excluded. It omits a node whose only problem is that it cannot
+// reach its peers.
 func Failures(nodes []topology.Node) (all []NodeFailure) {
 	for _, n := range nodes {
 		if n.Report == nil || n.Report.Failure == nil || n.Excluded {
+			continue
+		}
+
+		if r := n.Report; r.IsCutOff() && (r.Kubelet.Healthy || r.Bare()) {
 			continue
 		}
 
