@@ -120,7 +120,7 @@ func (e *etcdHosts) awaitVerdict(t *testing.T, text string) (screen string) {
 	return screen
 }
 
-// replaceEvents checks that one recover gives the last host a voting member of the etcd for events, with the data of the others.
+// replaceEvents checks that one recover gives the last host a voting member of the etcd for events, with all events.
 func (e *etcdHosts) replaceEvents(t *testing.T, cause string) {
 	t.Helper()
 	requireText(t, e.awaitVerdict(t, "replace its member"), cause)

@@ -23,7 +23,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
-// planEvents replaces the node's member of the etcd for events by one that copies the data of the others. It changes no flag,
+// planEvents replaces the node's member of the etcd for events by a new one, which copies the data. It changes no flag,
 // because the beginning of a WAL tells etcd which member it is. After an interruption, the member has no vote or does not start,
 // so the diagnosis has this action again.
 func planEvents(ctx context.Context, n *Node, _ Task) (*Plan, error) {
@@ -55,7 +55,7 @@ func planEvents(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 
 	start := p.Do
 	p.Does = "replace its member of the etcd for events, and " + p.Does
-	p.Lines = []string{"the new member copies the events of the others; old files stay in " + dir + "/member-aside-TIME"}
+	p.Lines = []string{"the new member copies the events from the other members; old files stay in " + dir + "/member-aside-TIME"}
 	p.Second = Restart
 	p.Do = func(ctx context.Context, keep string) error {
 		if err := n.stopEvents(ctx); err != nil {
@@ -175,7 +175,7 @@ func (n *Node) stopEvents(ctx context.Context) error {
 	return nil
 }
 
-// addEventsMember replaces the node's member by a learner, and the files in a data directory by those of that learner.
+// addEventsMember replaces the node's member by a learner, and prepares a data directory for that learner.
 func addEventsMember(ctx context.Context, cluster noderun.ServingCluster, dir string) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()

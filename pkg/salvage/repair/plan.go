@@ -32,7 +32,7 @@ type Plan struct {
 	damaged  []string // names of buckets that lack entries
 
 	earlier      bool // the result is the state at the end of a log that has lost later entries
-	onOlder      bool // the records begin with all those of the older snapshot, and have its compaction
+	onOlder      bool // the plan has all records of the older snapshot, and its compaction
 	guessed      bool // the result is partial
 	unconfirmed  bool // leaves outside of the holes may be stale, too
 	final        bool // no replay changes keys, so there is nothing to confirm
