@@ -46,6 +46,7 @@ func TestActions(t *testing.T) {
 		{situation: "cp3 off", exclude: "cp3"},
 		{situation: "cp3 off", destroyed: "cp3", want: "cp3 remove a3"},
 		{situation: "cp3 off", exclude: "cp3", destroyed: "cp3", want: "cp3 remove a3"},
+		{situation: "cp3 behind a firewall", destroyed: "cp3", want: "cp3 remove a3"}, // a node refuses if its peer URL answers
 		{situation: "cp3 reset"},
 		{situation: "cp3 reset", destroyed: "cp3", want: "cp3 remove a3"},
 		{situation: "cp3 never started", destroyed: "10.0.0.3", want: "10.0.0.3 remove a3"},

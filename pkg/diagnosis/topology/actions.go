@@ -128,8 +128,9 @@ func (c *ControlPlane) Removable() (nodes []*Node) {
 		if n.Member == nil || n.Member.ID == "" || mayBeInQuorum {
 			continue
 		}
-		silent := n.State == Unreached || n.State == NotAsked || n.podless
-		mayBeGone := silent && !c.readyInKubernetes(n) && !c.Divergent // its vote may show which data is right
+		notReady := (n.State == NotAsked || n.podless) && !c.readyInKubernetes(n)
+		silent := n.State == Unreached || notReady // Kubernetes reports a machine that is off as ready for almost a minute
+		mayBeGone := silent && !c.Divergent        // its vote may show which data is right
 		if mayBeGone || c.decided.HasOn(n.Name, decision.Remove) {
 			nodes = append(nodes, n)
 		}
