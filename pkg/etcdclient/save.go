@@ -12,109 +12,46 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/savefile"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 )
 
 // SaveOptions are the options of Save.
 type SaveOptions struct {
 	StreamOptions
-	Force bool // replace an existing file
-
-	// Compress returns a writer that compresses into the file. nil: the file is not compressed.
-	Compress func(io.Writer) (io.WriteCloser, error)
-
-	// Inspect is called with the temporary name of the complete file, while it is being synced. If it
-	// returns an error, Save fails. nil: the file is not inspected.
-	Inspect func(ctx context.Context, file string) error
+	Force  bool   // replace an existing file, unless it is an intact snapshot with better data
+	Member uint64 // ID of the member, which shows whether an alarm CORRUPT concerns its data; 0: not known
 }
 
 // Saved describes a snapshot file that was written and synced.
 type Saved struct {
-	Path           string
-	Size           int64  // bytes, before compression
-	SHA256         string // of the database, hexadecimal; the file ends with it
-	StorageVersion string // of the database; empty if the server is older than 3.6
-	Took           time.Duration
+	Path   string
+	Size   int64  // bytes, before compression
+	SHA256 string // of the database, hexadecimal; the snapshot ends with it
+	Status *snapshot.Status
 }
 
-// Save writes a snapshot of the member at endpoint to the file path. It writes into a temporary file in the
-// same directory, and renames that only when it is complete, matches the member's digest, and is synced.
-// The temporary file is removed if Save fails. An existing file at path is only replaced if Force is set,
-// and only by a complete snapshot.
+// Save writes a snapshot of the member at endpoint to the file path, which is compressed if it ends in .zst or .gz.
+// The file only appears when it is complete, matches the member's digest, has a readable database, and is synced.
+// Package savefile has the rules for replacing a file.
 func (c *Client) Save(ctx context.Context, endpoint, path string, opts SaveOptions) (Saved, error) {
-	start := time.Now()
-	if err := durable.CheckTarget(path, opts.Force); err != nil {
-		return Saved{}, saveHint(err)
-	}
-
-	part, err := durable.Create(path)
+	file, err := savefile.Target{Path: path, Force: opts.Force, Member: opts.Member, NoDigest: true}.Create()
 	if err != nil {
 		return Saved{}, err
 	}
-	defer part.Discard()
+	defer file.Discard()
 
-	got, err := c.saveInto(ctx, endpoint, part, opts)
+	received, err := c.Snapshot(ctx, endpoint, file, opts.StreamOptions)
 	if err != nil {
 		return Saved{}, err
 	}
-	if err := complete(ctx, part, opts.Inspect); err != nil {
+	written, err := file.Commit(ctx)
+	if err != nil {
 		return Saved{}, err
 	}
-
-	if err := ctx.Err(); err != nil { // after this, the file exists
-		return Saved{}, fmt.Errorf("save %s: %w", path, err)
-	}
-	if err := part.Publish(opts.Force); err != nil {
-		return Saved{}, saveHint(err)
-	}
-
-	return Saved{
-		Path:           path,
-		Size:           got.Size,
-		SHA256:         hex.EncodeToString(got.SHA256[:]),
-		StorageVersion: got.StorageVersion,
-		Took:           time.Since(start),
-	}, nil
-}
-
-// saveInto streams a snapshot into a file.
-func (c *Client) saveInto(ctx context.Context, endpoint string, part *durable.NewFile, opts SaveOptions) (Received, error) {
-	if opts.Compress == nil {
-		return c.Snapshot(ctx, endpoint, part, opts.StreamOptions)
-	}
-	enc, err := opts.Compress(part)
-	if err != nil {
-		return Received{}, err
-	}
-	got, err := c.Snapshot(ctx, endpoint, compressed{enc}, opts.StreamOptions)
-	return got, errors.Join(err, enc.Close())
-}
-
-// compressed is a sink that ignores the announced size, because the compressed file is smaller.
-type compressed struct{ io.Writer }
-
-func (compressed) Begin(int64) error { return nil }
-
-// complete syncs the file, and calls inspect simultaneously if that is not nil. The file has been written
-// by then, so that inspect reads it from the page cache.
-func complete(ctx context.Context, part *durable.NewFile, inspect func(context.Context, string) error) error {
-	synced := make(chan error, 1)
-	go func() { synced <- part.Sync() }()
-	var err error
-	if inspect != nil {
-		err = inspect(ctx, part.Part())
-	}
-	return errors.Join(err, <-synced)
-}
-
-// saveHint adds the flag that replaces an existing file to ErrExists.
-func saveHint(err error) error {
-	if errors.Is(err, durable.ErrExists) {
-		return hint.New(err, "give another name, or replace it with: --force")
-	}
-	return err
+	return Saved{Path: path, Size: received.Size, SHA256: hex.EncodeToString(received.SHA256[:]), Status: written.Status}, nil
 }
 
 // Progress receives the progress of a long task. Add may be called from several goroutines.

@@ -17,6 +17,9 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
@@ -34,45 +37,48 @@ func names(t *testing.T, dir string) []string {
 	return all
 }
 
+// goodServer returns a server that sends a real database, which it also returns.
 func goodServer(t *testing.T) (*etcdclient.Client, string, []byte) {
 	t.Helper()
-	db := database()
+	path := filepath.Join(t.TempDir(), "s.db")
+	kit.Must(t, fixture.Write(path, fixture.Options{Keys: 200, Bytes: 2 << 20, Root: "/app"}))
+	content, err := os.ReadFile(path)
+	kit.Must(t, err)
+	db := content[:len(content)-sha256.Size]
 	client, endpoint := startFake(t, func(s pb.Maintenance_SnapshotServer) error { return sendAll(s, messages(db)) })
 	return client, endpoint, db
+}
+
+// afterTransfer is a Progress that is called when the snapshot has arrived, before the file gets its name.
+type afterTransfer func()
+
+func (afterTransfer) Start(string, int64) {}
+func (afterTransfer) Add(int64)           {}
+func (f afterTransfer) Finish()           { f() }
+
+func (f afterTransfer) options() etcdclient.SaveOptions {
+	return etcdclient.SaveOptions{StreamOptions: etcdclient.StreamOptions{Progress: f}}
 }
 
 func TestSave(t *testing.T) {
 	t.Parallel()
 	client, endpoint, db := goodServer(t)
-	dir := t.TempDir()
-	path := filepath.Join(dir, "a snapshot with spaces*.db")
-	var inspected string
-	saved, err := client.Save(t.Context(), endpoint, path, etcdclient.SaveOptions{
-		Inspect: func(_ context.Context, file string) error {
-			inspected = file
-			info, err := os.Stat(file)
-			if err == nil && info.Size() != int64(len(db)+32) {
-				err = errors.New("not whole yet")
-			}
-			return err
-		},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := names(t, dir); len(got) != 1 || inspected == path {
-		t.Errorf("inspected %s, left %q", inspected, got)
-	}
-	info, err := os.Stat(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if info.Mode() != 0o600 || info.Size() != saved.Size {
-		t.Errorf("mode %s, %d bytes, want 0600 and %d", info.Mode(), info.Size(), saved.Size)
-	}
-	content, err := os.ReadFile(path)
-	if err != nil || !bytes.HasPrefix(content, db) {
-		t.Errorf("not the database: %v", err)
+	for name, start := range map[string][]byte{"a snapshot with spaces*.db": db, "s.db.gz": []byte("\x1f\x8b")} {
+		dir := t.TempDir()
+		path := filepath.Join(dir, name)
+		saved, err := client.Save(t.Context(), endpoint, path, etcdclient.SaveOptions{})
+		kit.Must(t, err)
+		if saved.Size != int64(len(db)+sha256.Size) || saved.Status.TotalKey == 0 || len(names(t, dir)) != 1 {
+			t.Errorf("saved %+v, left %q", saved, names(t, dir))
+		}
+
+		info, err := os.Stat(path)
+		kit.Must(t, err)
+		content, err := os.ReadFile(path)
+		kit.Must(t, err)
+		if info.Mode() != 0o600 || !bytes.HasPrefix(content, start) {
+			t.Errorf("%s has the mode %s, and begins with %.8q", name, info.Mode(), content)
+		}
 	}
 }
 
@@ -112,9 +118,9 @@ func TestSaveDoesNotReplaceALatecomer(t *testing.T) {
 	t.Parallel()
 	client, endpoint, _ := goodServer(t)
 	path := filepath.Join(t.TempDir(), "s.db")
-	_, err := client.Save(t.Context(), endpoint, path, etcdclient.SaveOptions{
-		Inspect: func(context.Context, string) error { return os.WriteFile(path, []byte("latecomer"), 0o600) },
-	})
+	_, err := client.Save(t.Context(), endpoint, path, afterTransfer(func() {
+		kit.Must(t, os.WriteFile(path, []byte("latecomer"), 0o600))
+	}).options())
 	if !errors.Is(err, durable.ErrExists) {
 		t.Errorf("got %v, want ErrExists", err)
 	}
@@ -184,32 +190,28 @@ func symlink(t *testing.T, target, link string) string {
 // TestFailedSaveLeavesNothing checks that no file remains after an error.
 func TestFailedSaveLeavesNothing(t *testing.T) {
 	t.Parallel()
-	bad := errors.New("not restorable")
 	for name, tc := range map[string]struct {
-		send    func(pb.Maintenance_SnapshotServer) error
-		inspect error
-		want    error
+		send func(pb.Maintenance_SnapshotServer) error
+		want error
 	}{
 		"wrong digest": {func(s pb.Maintenance_SnapshotServer) error {
 			all := messages(database())
 			all[0].Blob[0] ^= 1
 			return sendAll(s, all)
-		}, nil, etcdclient.ErrDigest},
-		"server error": {func(pb.Maintenance_SnapshotServer) error { return errors.New("boom") }, nil, nil},
-		"failed inspection": {func(s pb.Maintenance_SnapshotServer) error {
+		}, etcdclient.ErrDigest},
+		"server error": {func(pb.Maintenance_SnapshotServer) error { return errors.New("boom") }, nil},
+		"not a database": {func(s pb.Maintenance_SnapshotServer) error {
 			return sendAll(s, messages(database()))
-		}, bad, bad},
+		}, snapshot.ErrNotSnapshot},
 		"not enough space for the announced size": {func(s pb.Maintenance_SnapshotServer) error {
 			return s.Send(&pb.SnapshotResponse{Blob: make([]byte, 4096), RemainingBytes: 1 << 60})
-		}, nil, durable.ErrNoSpace},
+		}, durable.ErrNoSpace},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			client, endpoint := startFake(t, tc.send)
 			dir := t.TempDir()
-			_, err := client.Save(t.Context(), endpoint, filepath.Join(dir, "s.db"), etcdclient.SaveOptions{
-				Inspect: func(context.Context, string) error { return tc.inspect },
-			})
+			_, err := client.Save(t.Context(), endpoint, filepath.Join(dir, "s.db"), etcdclient.SaveOptions{})
 			if err == nil || (tc.want != nil && !errors.Is(err, tc.want)) {
 				t.Errorf("got %v, want %v", err, tc.want)
 			}
@@ -225,9 +227,7 @@ func TestInterruptedSaveLeavesNothing(t *testing.T) {
 	client, endpoint, _ := goodServer(t)
 	dir := t.TempDir()
 	ctx, cancel := context.WithCancel(t.Context())
-	_, err := client.Save(ctx, endpoint, filepath.Join(dir, "s.db"), etcdclient.SaveOptions{
-		Inspect: func(context.Context, string) error { cancel(); return nil }, // at the last moment
-	})
+	_, err := client.Save(ctx, endpoint, filepath.Join(dir, "s.db"), afterTransfer(cancel).options())
 	if !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want context.Canceled", err)
 	}
@@ -240,24 +240,21 @@ func TestTwoSavesToOneName(t *testing.T) {
 	t.Parallel()
 	client, endpoint, db := goodServer(t)
 	path := filepath.Join(t.TempDir(), "s.db")
-	bothInspect := make(chan struct{})
+	bothArrived := make(chan struct{})
 	arrived := make(chan struct{}, 2)
 	results := make(chan error, 2)
 	for range 2 {
 		go func() {
-			_, err := client.Save(t.Context(), endpoint, path, etcdclient.SaveOptions{
-				Inspect: func(context.Context, string) error {
-					arrived <- struct{}{}
-					<-bothInspect
-					return nil
-				},
-			})
+			_, err := client.Save(t.Context(), endpoint, path, afterTransfer(func() {
+				arrived <- struct{}{}
+				<-bothArrived
+			}).options())
 			results <- err
 		}()
 	}
 	<-arrived
 	<-arrived
-	close(bothInspect)
+	close(bothArrived)
 	first, second := <-results, <-results
 	if (first == nil) == (second == nil) || !errors.Is(errors.Join(first, second), durable.ErrExists) {
 		t.Errorf("got %v and %v, want one success and one ErrExists", first, second)

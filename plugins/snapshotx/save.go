@@ -2,7 +2,6 @@ package snapshotx
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -195,28 +194,18 @@ func (o *SaveOptions) Run(ctx context.Context) error {
 		return err
 	}
 
-	file, err := o.target(member.MemberID).Create()
-	if err != nil {
-		return err
-	}
-	defer file.Discard()
-	received, err := client.Snapshot(ctx, member.Endpoint, file, options)
-	if err != nil {
-		return err
-	}
-
-	written, err := file.Commit(ctx)
+	written, err := client.Save(ctx, member.Endpoint, o.File, etcdclient.SaveOptions{StreamOptions: options, Force: o.Force, Member: member.MemberID})
 	if err != nil {
 		return err
 	}
 
 	reporter.Finish() // so that the result is printed below it
-	for _, w := range written.Auth.Warnings() {
+	for _, w := range written.Status.Auth.Warnings() {
 		fmt.Fprintf(o.streams.ErrOut, "warning: %s\n", w)
 		assured.Warnings = append(assured.Warnings, w)
 	}
 
-	saved := newSavedFile(o.File, hex.EncodeToString(received.SHA256[:]), written.Status)
+	saved := newSavedFile(o.File, written.SHA256, written.Status)
 	return printDone(o.Options, o.streams, "saved "+o.File, saveReport{saved, time.Since(start), member, why, assured}.result())
 }
 

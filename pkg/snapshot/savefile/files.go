@@ -10,6 +10,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
@@ -28,7 +29,7 @@ func copyChecked(ctx context.Context, out io.Writer, path, sum string) error {
 	defer file.Close()
 
 	read := newDigester()
-	source := io.TeeReader(cancelable{ctx, file}, read)
+	source := io.TeeReader(task.Reader(ctx, file), read)
 	failed := unpack(out, source)
 	if failed != nil && !errors.Is(failed, snapshot.ErrCorrupt) { // a changed byte can also make the decoder fail
 		return failed

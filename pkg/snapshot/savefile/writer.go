@@ -7,6 +7,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
@@ -184,19 +185,6 @@ func copyFile(ctx context.Context, out io.Writer, path string) error {
 		return err
 	}
 	defer in.Close()
-	_, err = io.Copy(out, cancelable{ctx, in})
+	_, err = io.Copy(out, task.Reader(ctx, in))
 	return err
-}
-
-// cancelable is a reader that fails after ctx has ended.
-type cancelable struct {
-	ctx context.Context
-	in  io.Reader
-}
-
-func (c cancelable) Read(b []byte) (int, error) {
-	if err := c.ctx.Err(); err != nil {
-		return 0, err
-	}
-	return c.in.Read(b)
 }
