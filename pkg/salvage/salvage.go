@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -40,6 +41,18 @@ func Examine(ctx context.Context, cfg Config) (*Report, error) {
 // Run writes a snapshot to cfg.Output. The file appears when it is complete, verified and synced. If an error
 // occurs after the election, Run also returns the report.
 func Run(ctx context.Context, cfg Config) (*Report, error) {
+	r, err := run(ctx, cfg)
+	switch {
+	case err == nil:
+	case cfg.AllowPartial && !cfg.AllowDataLoss && reason.Has(err, reason.DataLoss):
+		err = fmt.Errorf("%w; --allow-partial only accepts a damaged WAL, and this result needs --allow-data-loss", err)
+	case cfg.AllowDataLoss && r != nil && slices.Contains(r.Needs, NeedPartial):
+		err = fmt.Errorf("%w; --allow-data-loss does not accept a damaged WAL, and this result needs --allow-partial", err)
+	}
+	return r, err
+}
+
+func run(ctx context.Context, cfg Config) (*Report, error) {
 	if cfg.Progress == nil {
 		cfg.Progress = noProgress{}
 	}

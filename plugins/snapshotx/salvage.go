@@ -112,8 +112,7 @@ func (o *SalvageOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.Base, "base", "", "snapshot `FILE` to replay the WAL on, or to fill the holes of a damaged database")
 	fs.StringArrayVar(&o.WALDirs, "wal-dir", nil, "WAL `DIR`, one for each data directory, in the same order")
 	fs.StringVar(&o.Tail, "tail", "", "`ENTRIES` to keep: include (the whole WAL) or committed (only entries that are known to be committed)")
-	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "use a damaged WAL up to the damage")
-	fs.BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "use a database that cannot be repaired completely, or may have been replaced")
+	command.AddLossFlags(fs, &o.AllowPartial, &o.AllowDataLoss, "")
 	fs.BoolVar(&o.KeepAlarms, "keep-alarms", false, "keep active alarms")
 	fs.BoolVar(&o.DryRun, "dry-run", false, "only show which directory would be used, and why")
 }

@@ -268,6 +268,9 @@ func TestSalvagePartial(t *testing.T) {
 	if got.code != 5 || !strings.Contains(got.err, "can be read") || !strings.Contains(got.err, "--allow-partial") || !strings.Contains(got.out, "Data loss: ") {
 		t.Errorf("%+v", got)
 	}
+	if got := run(t, "salvage", dir, "-o", out, "--allow-data-loss"); got.code != 5 || !strings.Contains(got.err, "needs --allow-partial") {
+		t.Errorf("%+v", got)
+	}
 	hasFiles(t, work)
 	if got := run(t, "salvage", dir, "--dry-run"); got.code != 0 || !strings.Contains(got.out, "Needed: --allow-partial") {
 		t.Errorf("%+v", got)

@@ -3,5 +3,9 @@ package main
 // exceptions returns what has changed on purpose since the release: the reason, and what TestReleased reports for it.
 // Each of them needs an upgrade step in the changelog.
 func exceptions() map[string][]string {
-	return map[string][]string{}
+	return map[string][]string{
+		"a dry run that skips the checks on the nodes promises a restore that may then be refused": {
+			`kubectl etcd-restore restore --dry-run without a value: was "client", is "server"`,
+		},
+	}
 }

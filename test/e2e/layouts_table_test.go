@@ -86,7 +86,7 @@ func beforeRestore() []row {
 		onEtcd("plan snap.db", 0, "Restore of "),
 		onEtcd("plan MEMBER:/root/snap.db", 0, "Restore of MEMBER:/root/snap.db"),
 		onEtcd("restore snap.db --dry-run=client", 0, "not run"),
-		onEtcd("restore snap.db --dry-run=server", 0, "passed"),
+		onEtcd("restore snap.db --dry-run", 0, "passed"),
 		onEtcd("rejoin MEMBER --dry-run", 6, alone),
 		onEtcd("rejoin MEMBER --yes", 6, alone),
 		rebuild("rebuild snap.db --pki pki --dry-run"),

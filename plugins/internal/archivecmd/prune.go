@@ -45,7 +45,7 @@ need this permission. If prune is interrupted, run it again.`
 // AddFlags adds the flags to fs.
 func (p *Prune) AddFlags(fs *pflag.FlagSet) {
 	p.Policy.AddFlags(fs)
-	fs.BoolVar(&p.Yes, "yes", false, "delete")
+	fs.BoolVarP(&p.Yes, "yes", "y", false, "delete")
 }
 
 // Pruned is the result of Prune.

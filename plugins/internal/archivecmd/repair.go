@@ -33,7 +33,7 @@ Correct the retention policy before prune runs again.`
 
 // AddFlags adds the flags to fs.
 func (r *Repair) AddFlags(fs *pflag.FlagSet) {
-	fs.BoolVar(&r.Yes, "yes", false, "restore the objects")
+	fs.BoolVarP(&r.Yes, "yes", "y", false, "restore the objects")
 	fs.BoolVar(&r.UndoPrune, "undo-prune", false, "also bring back what archive prune has deleted")
 }
 

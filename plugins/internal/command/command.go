@@ -170,6 +170,10 @@ func flagError(cmd *cobra.Command, err error) error {
 		return UsageError(cmd, err)
 	}
 
+	if other := otherLossFlag(cmd, missing.GetSpecifiedName()); other != "" {
+		return exitcode.Usage(output.WithHint(err, "%s", other))
+	}
+
 	var shown, all []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		all = append(all, f.Name)

@@ -10,22 +10,26 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
-// printHelp prints the help page of a command. It does not use a template: templates can call any method by name,
-// so the linker would have to keep all methods in the binary.
 func printHelp(cmd *cobra.Command, _ []string) {
+	fmt.Fprint(cmd.OutOrStdout(), helpPage(cmd, seeManual(cmd)))
+}
+
+// helpPage returns the help page of a command, with the text manual after its subcommands. It does not use a template:
+// templates can call any method by name, so the linker would have to keep all methods in the binary.
+func helpPage(cmd *cobra.Command, manual string) string {
 	// The flags are read first, because the usage line only mentions inherited flags after that.
 	flags := titled("Flags:", localUsages(cmd)) + titled("Global Flags:", cmd.InheritedFlags().FlagUsagesWrapped(columns))
 	page := cmd.Short + "\n" +
 		titled("Usage:", usageLines(cmd)) +
 		titled("Examples:", cmd.Example) +
 		commandList(cmd) +
-		seeManual(cmd) +
+		manual +
 		titled("Description:", strings.TrimSpace(cmd.Long)) +
 		flags
 	if !cmd.HasParent() {
 		page += "\n" + exitcode.Help(exitcode.All()...) + "\n"
 	}
-	fmt.Fprint(cmd.OutOrStdout(), page)
+	return page
 }
 
 // titled returns a section of a help page after an empty line, or "" if body is empty.

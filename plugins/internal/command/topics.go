@@ -42,11 +42,12 @@ func runHelp(help *cobra.Command, args []string) error {
 	switch {
 	case len(rest) == 0:
 		found.InitDefaultHelpFlag()
-		printHelp(found, nil)
+		manual := seeManual(found)
 		if found == root {
-			fmt.Fprint(help.OutOrStdout(), topicList())
+			manual = topicList()
 		}
-		return nil
+		_, err := fmt.Fprint(help.OutOrStdout(), helpPage(found, manual))
+		return err
 	case found != root:
 		return unknown(found, rest[0])
 	}

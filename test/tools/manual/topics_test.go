@@ -39,6 +39,7 @@ func TestTopics(t *testing.T) {
 	for _, p := range programs() {
 		_, help := p.enter(t, "help")
 		_, list, _ := strings.Cut(help, "\nHelp topics")
+		list, _, _ = strings.Cut(list, "\nDescription:")
 		topics := strings.Fields(strings.ReplaceAll(strings.Join(regexp.MustCompile(`(?m)^  .*`).FindAllString(list, -1), ""), ",", ""))
 		if len(topics) != len(files)+len(below) {
 			t.Errorf("%d files, but these topics: %q", len(files)+len(below), topics)

@@ -111,7 +111,7 @@ func (o *RecoverOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
 	o.StatefulSet.AddFlags(fs)
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation, unless there is a risk that --accept does not name")
-	fs.StringSliceVar(&o.Accept, "accept", nil, "with --yes: `RISKS` that you accept")
+	fs.StringSliceVar(&o.Accept, "accept", nil, "with --yes: `RISKS` that you accept. For data that save refuses without --allow-partial or --allow-data-loss, give loss")
 	addExcludeFlag(fs, &o.ExcludeNode)
 	addDestroyedFlag(fs, &o.Destroyed)
 	addModeFlag(fs, &o.Mode)

@@ -109,8 +109,8 @@ func (o *RunOptions) AddFlags(fs *pflag.FlagSet) {
 	o.PlanOptions.AddFlags(fs)
 	cli.RestoreFlags.Add(fs, &o.Settings)
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
-	fs.StringVar(&o.DryRun, "dry-run", dryRunNone, "`MODE`: client (make the plan on this machine) or server (run all checks on all nodes); nothing is changed")
-	fs.Lookup("dry-run").NoOptDefVal = dryRunClient
+	fs.StringVar(&o.DryRun, "dry-run", dryRunNone, "`MODE`: server (run all checks on all nodes) or client (only make the plan); nothing is changed")
+	fs.Lookup("dry-run").NoOptDefVal = dryRunServer
 	fs.StringArrayVar(&o.Hooks, "hook", nil, "run a command here before or after a phase, as `PHASE=CMD` (repeatable)")
 }
 

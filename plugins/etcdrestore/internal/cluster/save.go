@@ -102,8 +102,7 @@ func (o *SaveOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.From, "node", "", "save the data of this `NODE` instead of the best one; NODE:/PATH is a data directory or a snapshot there")
 	fs.StringVar(&o.Tail, "tail", "", "without a quorum: `MODE` for the end of the WAL, include (keep all entries) or committed (keep only entries that are known to be committed)")
 	fs.StringVar(&o.Base, "base", "", "without a quorum: your newest `SNAPSHOT`, to replace or complete a damaged database")
-	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "without a quorum: accept a damaged WAL, up to the damaged entry")
-	fs.BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "without a quorum: accept a database that cannot be repaired completely")
+	command.AddLossFlags(fs, &o.AllowPartial, &o.AllowDataLoss, "without a quorum: ")
 	fs.DurationVar(&o.Timeout, "node-timeout", fleet.Timeout, "how long to wait for a node to report its state")
 }
 
@@ -180,7 +179,7 @@ func (o *SaveOptions) save(ctx context.Context, f *fleet.Fleet) error {
 
 	saved, err := plan.Run(ctx, f, o.File)
 	if reason.Has(err, reason.DataLoss) {
-		return output.WithHint(err, "--base SNAPSHOT may supply the missing data; or accept the data loss: %s", o.again().Switch("allow-data-loss").For(o))
+		return output.WithHint(err, "--base SNAPSHOT may supply the missing data; or accept the data loss: %s", o.acceptingLoss(plane).For(o))
 	} else if err != nil {
 		return err
 	}
@@ -205,10 +204,12 @@ func (o *SaveOptions) request() save.Request {
 	return save.Request{From: o.From, Force: o.Force, Tail: o.Tail, Base: o.Base, AllowPartial: o.AllowPartial, AllowDataLoss: o.AllowDataLoss}
 }
 
-// again returns the command with the flags that choose the data.
-func (o *SaveOptions) again() hint.Command {
-	return hint.Plugin("save", o.File).Flag("node", o.From).Flag("tail", o.Tail).Flag("base", o.Base).
-		When(o.AllowPartial, "allow-partial").When(o.Force, "force")
+// acceptingLoss returns the command with the flags that choose the data, and those that accept its loss.
+func (o *SaveOptions) acceptingLoss(plane *topology.ControlPlane) hint.Command {
+	source := plane.Salvage()
+	damagedWAL := source != nil && source.Damaged && !source.Repair
+	return hint.Plugin("save", o.File).Flag("node", o.From).Flag("tail", o.Tail).Flag("base", o.Base).When(o.Force, "force").
+		Switch("allow-data-loss").When(o.AllowPartial || damagedWAL, "allow-partial")
 }
 
 // nextCommands returns the commands that prepare a restore of the file, and last the one that restores it.

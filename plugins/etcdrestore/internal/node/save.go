@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -111,8 +110,7 @@ func (o *NodeSaveOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.From, "source", "", "`SOURCE` of the snapshot: live or data-dir (default: live if the member answers)")
 	fs.StringVar(&o.Tail, "tail", "", "with data-dir: `MODE` for the end of the WAL, include (keep all entries) or committed (keep only entries that are known to be committed)")
 	fs.StringVar(&o.Base, "base", "", "with data-dir: your newest `SNAPSHOT`, to replace or complete a damaged database")
-	fs.BoolVar(&o.AllowPartial, "allow-partial", false, "with data-dir: accept a damaged WAL, up to the damaged entry")
-	fs.BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "with data-dir: accept a database that cannot be repaired completely")
+	command.AddLossFlags(fs, &o.AllowPartial, &o.AllowDataLoss, "with data-dir: ")
 	fs.StringVar(&o.Lend, "lend", "", "save the snapshot with this `NAME` in the directory for transfers")
 	fs.StringVar(&o.OldDataOf, "old-data-of", "", "save the old data that this `RUN` has replaced, instead of the current data")
 	fs.StringVar(&o.path, "snapshot", "", "save the data directory or the snapshot at `PATH`")
@@ -231,34 +229,24 @@ func (o *NodeSaveOptions) saveLive(ctx context.Context, f *node.Facts) error {
 
 	reporter := o.Reporter(o.Streams)
 	defer reporter.Finish()
-	target := o.target()
-	target.Member = member.MemberID
-	writer, err := target.Create()
-	if err != nil {
-		return err
-	}
-	defer writer.Discard()
-
-	received, err := client.Snapshot(ctx, member.Endpoint, writer, etcdclient.StreamOptions{Progress: reporter})
-	if err != nil {
-		return err
-	}
-	status, err := writer.Commit(ctx)
+	saved, err := client.Save(ctx, member.Endpoint, o.File, etcdclient.SaveOptions{
+		StreamOptions: etcdclient.StreamOptions{Progress: reporter}, Force: o.Force, Member: member.MemberID,
+	})
 	if err != nil {
 		return err
 	}
 
+	status := saved.Status
 	reporter.Finish() // the result is printed below the progress
 	o.printWarnings(status.Auth.Warnings())
 	assured.Warnings = append(assured.Warnings, status.Auth.Warnings()...)
-	sum := hex.EncodeToString(received.SHA256[:])
-	file, err := o.lent(ctx, wrapping.FileSum(ctx, sum))
+	file, err := o.lent(ctx, wrapping.FileSum(ctx, saved.SHA256))
 	if err != nil {
 		return err
 	}
 	return o.PrintDone(o.Streams, "saved "+o.File, results.SavedReport{TypeMeta: cli.Kind("NodeSnapshot"), Program: o.Program, Managed: o.managed, Setup: o.setup, NoEtcd: !f.Role().Etcd, Saved: nodeapi.Saved{
 		File: file, Path: o.File, From: nodeapi.FromLive,
-		Revision: status.Revision, TotalKey: status.TotalKey, Size: status.TotalSize, SHA256: sum,
+		Revision: status.Revision, TotalKey: status.TotalKey, Size: status.TotalSize, SHA256: saved.SHA256,
 		Kubernetes: status.Kubernetes, Complete: assured.Complete, Warnings: notation.ListField(assured.Warnings),
 		Endpoint: member.Endpoint, ServerVersion: member.Version,
 		MemberID: notation.IDField(member.MemberID), MemberName: f.Etcd.Name, ClusterID: notation.IDField(member.ClusterID),
@@ -372,10 +360,14 @@ func (o *NodeSaveOptions) explainSalvage(report *salvage.Report, err error) erro
 	case report != nil && slices.Equal(report.Needs, []salvage.Need{salvage.NeedPartial}):
 		return output.WithHint(err, "save the data of another member, or add --allow-partial to keep only what can be read")
 	case reason.Has(err, reason.DataLoss):
+		flags := "--allow-data-loss"
 		if report != nil {
 			o.printWarnings(report.Loss.Details())
 		}
-		return output.WithHint(err, "add --base SNAPSHOT to supply the missing data, or --allow-data-loss to accept the loss")
+		if report != nil && slices.Contains(report.Needs, salvage.NeedPartial) {
+			flags += " --allow-partial"
+		}
+		return output.WithHint(err, "add --base SNAPSHOT to supply the missing data, or %s to accept the loss", flags)
 	}
 	return err
 }
