@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// CopyEnd copies what the newest state needs, and records the rest as pruned. If archivers then continue the
+// CopyEnd copies the objects that the newest state needs, and records the rest as pruned. If archivers then continue the
 // destination, it can be copied back into a, which stays complete.
 func (a *Archive) CopyEnd(ctx context.Context, to *Archive, now time.Time) error {
 	end, err := a.RetentionStart(ctx, now)

@@ -33,17 +33,31 @@ func (a *Archive) CheckNewest(lines []*Line) error {
 	return nil
 }
 
-// Reach lists all segments in the folder of h. It returns their number, and the last revision to which they lead without a gap.
-func (a *Archive) Reach(ctx context.Context, h *Head) (revision int64, segments int, err error) {
+// FolderState describes the objects after a base, as the store lists them.
+type FolderState struct {
+	Reach    int64    // last revision to which the segments lead without a gap
+	Segments int      // their number
+	Empty    []string // paths of the objects that are listed without content. The base and its snapshot also count if they are not listed
+}
+
+// StateOf lists all objects in the folder of h.
+func (a *Archive) StateOf(ctx context.Context, h *Head) (s FolderState, err error) {
 	f, ok := parseFolder(h.Line, h.Folder)
 	if !ok {
-		return 0, 0, fmt.Errorf("%s is not the folder of a snapshot", h.Folder)
+		return s, fmt.Errorf("%s is not the folder of a snapshot", h.Folder)
 	}
 	if err := a.listFolder(ctx, f, ""); err != nil {
-		return 0, 0, err
+		return s, err
 	}
-	revision, _ = f.Reach()
-	return revision, f.segments, nil
+
+	s.Reach, _ = f.Reach()
+	s.Segments = f.segments
+	for _, p := range append(f.Changes, Piece{Name: baseName, Size: f.description}, Piece{Name: snapshotName, Size: f.snapshot}) {
+		if p.Size == 0 {
+			s.Empty = append(s.Empty, f.path(p.Name))
+		}
+	}
+	return s, nil
 }
 
 // lossFolder contains an empty object for each time at which an archiver has missed stored objects.

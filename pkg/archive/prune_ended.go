@@ -68,7 +68,7 @@ func (p *planner) addEnded(outdated map[*Folder]*Folder, l *Line) {
 		return
 	}
 	bases := basesOf(histories[i])
-	if len(bases) == 0 || !p.policy.Ended && !bases[len(bases)-1].thinned {
+	if len(bases) == 0 || (!p.policy.Ended && !bases[len(bases)-1].thinned) {
 		return
 	}
 

@@ -44,7 +44,12 @@ func (k *KV) Deleted(ctx context.Context, s Span) (h History, err error) {
 // do not show their status to every user are newer.
 func reportsProgressEarly(version string) bool {
 	v := notation.ParseVersion(version)
-	return v != nil && v.Major == 3 && (v.Minor == 4 && v.Patch < 31 || v.Minor == 5 && v.Patch < 13)
+	if v == nil || v.Major != 3 {
+		return false
+	}
+	early34 := v.Minor == 4 && v.Patch < 31
+	early35 := v.Minor == 5 && v.Patch < 13
+	return early34 || early35
 }
 
 // watchDeletions adds the deletions after h.Compacted to h. If etcd has compacted some of them, it returns the revision of

@@ -12,7 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// TestInstallKeepsPolicies checks each setting of the CronJobs, and what the result says about changes.
+// TestInstallKeepsPolicies checks each setting of the CronJobs, and the field changed of the result.
 func TestInstallKeepsPolicies(t *testing.T) {
 	p, install := installing(t)
 	setCredentials(t, "PRUNE_", "PRUNER")

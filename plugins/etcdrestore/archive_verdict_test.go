@@ -50,3 +50,22 @@ func TestArchiveStatusOfDamage(t *testing.T) {
 		})
 	}
 }
+
+// TestArchiveStatusWithoutSnapshot checks the exit code if no state at all can be restored.
+func TestArchiveStatusWithoutSnapshot(t *testing.T) {
+	t.Parallel()
+	for _, pattern := range []string{"2*/*/snapshot", "2*/*/base", "2*", "*"} {
+		c := archivetest.New(t, archive.Key{}, time.Now().Add(-time.Hour))
+		c.Put("key", []byte("first"))
+		c.Base()
+		paths, err := filepath.Glob(filepath.Join(c.Dir, pattern))
+		kit.Must(t, err)
+		for _, path := range paths {
+			kit.Must(t, os.RemoveAll(path))
+		}
+
+		if got := run(t, "archive", "status", c.Dir); got.code != 4 {
+			t.Errorf("%s: %+v", pattern, got)
+		}
+	}
+}

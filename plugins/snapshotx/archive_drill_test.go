@@ -74,7 +74,7 @@ func TestDrillOfLostAuthentication(t *testing.T) {
 	}
 }
 
-// TestDrillOfKubernetes checks that a test which cannot decrypt Secrets says so, and that it only counts if the
+// TestDrillOfKubernetes checks that a test which cannot decrypt Secrets reports that, and that it only counts if the
 // archive has no keys for them.
 func TestDrillOfKubernetes(t *testing.T) {
 	t.Parallel()

@@ -10,7 +10,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
-// lossState is what an archiver knows about objects that were deleted from its archive.
+// lossState tracks a deletion of objects from the archive, until the archiver has healed and recorded it.
 type lossState struct {
 	unrecorded time.Time // when it missed objects; zero if it has not, or if the archive records that
 	healing    bool      // it has stored nothing since it missed objects
@@ -29,6 +29,8 @@ func (l *archiveLog) noteLoss() {
 // healed notes that the archive grows again. The caller holds the lock.
 func (l *archiveLog) healed() {
 	if l.loss.healing {
+		l.status.Trouble = ""
+		l.reported = ""
 		wake(l.changed)
 	}
 	l.loss.healing = false
@@ -65,7 +67,7 @@ func (l *archiveLog) recordLoss(ctx context.Context, a *archive.Archive) {
 }
 
 const (
-	// refreshInterval is how often refresh is called without a request, for Prometheus.
+	// refreshInterval is the time between two calls of refresh without a request, for Prometheus.
 	refreshInterval = 10 * time.Minute
 	// refreshTimeout limits refresh, because the clients of stores repeat a request for many minutes.
 	refreshTimeout = 30 * time.Second

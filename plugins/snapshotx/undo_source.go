@@ -37,7 +37,8 @@ type undoSearch struct {
 func (o *UndoOptions) isSource(arg string) bool {
 	_, _, isArchive := o.Archives.Named(arg)
 	info, err := os.Stat(arg)
-	return isArchive || arg == undosource.Live || arg == stdin || err == nil && !info.IsDir()
+	isFile := err == nil && !info.IsDir()
+	return isArchive || isFile || arg == undosource.Live || arg == stdin
 }
 
 // find returns the state, which has at least one key. The caller must close it.

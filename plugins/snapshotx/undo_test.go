@@ -15,7 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// TestUndoInAllVersions restores a prefix with TLS, as root and as a user who only has that prefix.
+// TestUndoInAllVersions restores a prefix with TLS, as root and as a user with access to only that prefix.
 func TestUndoInAllVersions(t *testing.T) {
 	t.Parallel()
 	for _, version := range etcdtest.Servers() {
@@ -56,7 +56,7 @@ func TestUndoInAllVersions(t *testing.T) {
 	}
 }
 
-// addUsers enables authentication with the users root and app, who may only use /app/.
+// addUsers enables authentication with the users root and app. app may only use /app/.
 func (e *plainEtcd) addUsers() {
 	ctx := e.t.Context()
 	for _, name := range []string{"root", "app"} {

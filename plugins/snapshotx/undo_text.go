@@ -81,7 +81,7 @@ func (r *undoReport) words() string {
 	return strings.TrimSuffix(p.String(), "\n")
 }
 
-// leaseWords says what becomes of the lease of a key that was selected alone, or returns "".
+// leaseWords returns whether a key that was selected alone gets its lease again, as text. It returns "" if it had none.
 func (r *undoReport) leaseWords() string {
 	switch first := r.plan.Items[0]; {
 	case r.plan.Lease != 0:

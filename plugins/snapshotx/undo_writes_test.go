@@ -100,7 +100,7 @@ func TestUndoIsDisturbed(t *testing.T) {
 	got := e.through(atWrite(2, func(*pb.TxnRequest, send) (*pb.TxnResponse, error) { return nil, rpctypes.ErrGRPCNoSpace })).undo(4, "128 of 300", args...)
 	e.paste(0, "172 keys restored", printedUndos(got)[0])
 
-	// Another client creates one key, changes one that --force was to replace, and deletes one that was written.
+	// Another client creates one key, changes a key before --force replaces it, and deletes a restored key.
 	e.del("/app/")
 	e.put("/app/200", "planned")
 	e.through(atWrite(2, func(_ *pb.TxnRequest, send send) (*pb.TxnResponse, error) {

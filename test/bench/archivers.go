@@ -10,7 +10,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 )
 
-// archiversGroup measures what etcd pays if each of three nodes keeps its own archive. The processor time is that of the three
+// archiversGroup measures the load on etcd if each of three nodes keeps its own archive. The processor time is the sum for the three
 // members, without the archivers.
 func archiversGroup() group {
 	const none, one, three = "no archiver", "one archiver", "three archivers"

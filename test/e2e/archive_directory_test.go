@@ -196,7 +196,8 @@ func TestArchiveUnmountedDisk(t *testing.T) {
 		}
 		return nil
 	})
-	s.enter(t, program+"archive status", 4)
+	s.enter(t, program+"archive status", 4, "NOT ARCHIVING", "cp1: a disk is not mounted", "mount that disk again")
+	s.enter(t, scheduleBackup+" --yes", refused, "a disk is not mounted")
 	requireEqual(t, "the files below the mount point", "", strings.TrimSpace(s.node.Must(t, "ls", "-A", backupDir)))
 
 	s.node.Shell(t, mount+" && echo >>/etc/kubernetes/pki/front-proxy-ca.key")

@@ -113,7 +113,7 @@ func TestArchiveOnEachNode(t *testing.T) {
 		join := joinCommand(t, last)
 		s.Node(1).Must(t, append(strings.Fields(join), "--ignore-preflight-errors=all")...)
 
-		status := s.work.Run(t, plugin, "archive", "status")
+		status := s.enter(t, program+"archive status", 4, "NOT ARCHIVING on cp1")
 		s.enter(t, pasted(t, status.Stdout, "archive install")+" --yes", done, "created "+backupDir+" on cp1", "on each of 2")
 		requireEqual(t, "the CronJobs", "cronjob.batch/prune-etcd-archive-cp1 cronjob.batch/prune-etcd-archive-cp3",
 			strings.Join(strings.Fields(kubectl(t, "-n kube-system get cronjobs -o name")), " "))

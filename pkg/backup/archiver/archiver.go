@@ -38,7 +38,7 @@ import (
 // Config specifies the cluster, the archive, and how to write it.
 type Config struct {
 	Client    *etcdclient.Client
-	Dial      func(endpoints []string) (*etcdclient.Client, error) // returns a new client, which replaces one that has failed; nil: none
+	Dial      func(endpoints []string) (*etcdclient.Client, error) // returns a new client, which replaces a failed client; nil: none
 	Listed    bool                                                 // the archiver also dials the other members that the cluster lists
 	Archive   *archive.Archive
 	Interval  time.Duration // older changes are archived, if an upload takes less than a tenth of it, or less than reserve

@@ -27,10 +27,16 @@ func (a *archiver) findEnd(ctx context.Context) statemachine.Event {
 		return statemachine.Failed{Err: err}
 	}
 	end, err := a.Archive.Head(ctx)
+	relinked := false
+	if errors.Is(err, archive.ErrAmbiguous) {
+		if relinked, _, err = a.Archive.Relink(ctx); err == nil {
+			end, err = a.Archive.Head(ctx)
+		}
+	}
 	if err != nil {
 		return statemachine.Failed{Err: err}
 	}
-	if a.isLoss(end) {
+	if relinked || a.isLoss(end) {
 		a.Listener.Trouble(ErrLost)
 	}
 	return statemachine.Found{End: end, Known: a.known()}

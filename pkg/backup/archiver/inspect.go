@@ -26,7 +26,12 @@ func (a *archiver) inspect() {
 			return around // the spool reports errors of the archive
 		}
 
-		around.Gone = isGone(ctx, a.Archive.Bucket, at, stored, others) || a.hasGap(ctx, at, mine[0])
+		relinked := a.relink(ctx)
+		around.Gone = isGone(ctx, a.Archive.Bucket, at, stored, others)
+		if !around.Gone {
+			around.Gone, around.Emptied = a.checkFolder(ctx, at, mine[0])
+		}
+		around.Gone = around.Gone || relinked
 		around.Writer, around.Rival = a.rival(ctx, at, mine, others)
 		if others.Continued {
 			around.Writer = a.newestWriter(ctx)
@@ -39,23 +44,35 @@ func (a *archiver) inspect() {
 // segmentsPerRequest is how many objects a store lists in one answer.
 const segmentsPerRequest = 1000
 
-// hasGap reports whether a segment is missing between the base of at and a stored segment, so that no later state can be
-// restored. It lists the whole folder. For a large folder, it skips inspections, so that it needs one request for each of
-// them on average.
-func (a *archiver) hasGap(ctx context.Context, at *archive.Head, segment string) bool {
+// checkFolder reports why no state after a stored segment can be restored: a segment is missing between it and the base
+// of at, or an object has lost its content. It lists the whole folder. For a large folder, it skips inspections, so that it
+// needs one request for each of them on average.
+func (a *archiver) checkFolder(ctx context.Context, at *archive.Head, segment string) (gap, emptied bool) {
 	if a.skipGaps.Add(-1) >= 0 || a.spool.isWaiting(at.Line+"/"+at.Folder+"/"+segment) {
-		return false
+		return false, false
 	}
 
 	to, _, _ := archive.ParsePiece(segment)
 	for range 2 { // a list can be incomplete
-		reach, segments, err := a.Archive.Reach(ctx, at)
-		if err != nil || reach >= to {
-			a.skipGaps.Store(int64(segments / segmentsPerRequest))
-			return false
+		state, err := a.Archive.StateOf(ctx, at)
+		if err != nil || state.Reach >= to {
+			a.skipGaps.Store(int64(state.Segments / segmentsPerRequest))
+			return false, slices.ContainsFunc(state.Empty, func(name string) bool { return isEmpty(ctx, a.Archive.Bucket, name) })
 		}
 	}
-	return true
+	return true, false
+}
+
+// relink reports whether a link between two timelines was missing, and restores it. It skips inspections, so that it needs
+// about one request for each of them.
+func (a *archiver) relink(ctx context.Context) bool {
+	if a.skipLinks.Add(-1) >= 0 {
+		return false
+	}
+
+	restored, timelines, _ := a.Archive.Relink(ctx) // the spool reports errors of the archive
+	a.skipLinks.Store(int64(timelines - 1))
+	return restored
 }
 
 // newestWriter returns the name of the archiver of the newest timeline, or "" if it is unknown.

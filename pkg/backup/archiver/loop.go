@@ -46,6 +46,7 @@ type archiver struct {
 	sending     *sending     // the last snapshot that was passed to an upload; nil: there is none
 	ownSegments []string     // segments since the last inspection; the first one was already inspected
 	skipGaps    atomic.Int64 // number of inspections until the next search for gaps
+	skipLinks   atomic.Int64 // number of inspections until the next search for missing links between timelines
 	result      chan error
 }
 

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/inventory"
 	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -17,7 +19,10 @@ import (
 // TestDiskIsUnmountedWhileStopped uses disks that no fstab lists, as a pod does.
 func TestDiskIsUnmountedWhileStopped(t *testing.T) {
 	for _, below := range []string{"", "etcd"} {
-		point, spool := t.TempDir(), t.TempDir()
+		point, spools := t.TempDir(), t.TempDir()
+		spool := filepath.Join(spools, "one")
+		kit.Must(t, os.Mkdir(spool, 0o700))
+		node := inventory.LocalPath(func(path string) string { return strings.Replace(path, inventory.Spool, spools, 1) })
 		t.Cleanup(func() { _ = syscall.Unmount(point, linux.Detach) }) // after a failure
 		start := func(state string, want error) {
 			t.Helper()
@@ -25,6 +30,9 @@ func TestDiskIsUnmountedWhileStopped(t *testing.T) {
 			kit.Must(t, err)
 			if err := checkDisk(t.Context(), &archive.Archive{Bucket: place}, spool); !errors.Is(err, want) {
 				t.Fatalf("%q, %s: got %v, want %v", below, state, err, want)
+			}
+			if found := node.Find(t.Context(), place.URL())[0]; found.Unmounted != (want != nil) {
+				t.Fatalf("%q, %s: the node reports %+v", below, state, found)
 			}
 		}
 
@@ -36,7 +44,7 @@ func TestDiskIsUnmountedWhileStopped(t *testing.T) {
 			start("unmounted", disk.ErrNotMounted)
 			start("still unmounted", disk.ErrNotMounted)
 		}
-		kit.Must(t, os.Remove(filepath.Join(spool, diskFile)))
+		kit.Must(t, os.Remove(filepath.Join(spool, inventory.DiskFile)))
 		start("given up", nil)
 	}
 }

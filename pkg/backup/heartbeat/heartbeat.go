@@ -1,6 +1,6 @@
 // Package heartbeat calls the URL of a monitor outside the cluster, which raises an alarm when the calls stop.
 //
-// Anyone who knows the URL can silence that alarm. So no error of this package contains any part of it.
+// The URL is a secret, because calls to it silence that alarm. So no error of this package contains any part of it.
 package heartbeat
 
 import (

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 )
 
@@ -39,7 +41,8 @@ type Target struct {
 	Found bool   `json:"found,omitempty"` // the node has this directory, and can read it
 	Error string `json:"error,omitempty"` // why the directory or its content is not known
 
-	Network bool `json:"network,omitempty"` // the directory is known to be on a network file system
+	Network   bool `json:"network,omitempty"`   // the directory is known to be on a network file system
+	Unmounted bool `json:"unmounted,omitempty"` // the disk of the directory is not mounted; error has the details
 
 	Content *archive.Outline `json:"content,omitempty"` // only for an archiver's directory on a disk of the node; absent if it is empty or cannot be read
 
@@ -172,6 +175,10 @@ func (n LocalPath) inspect(ctx context.Context, t Target, dir string) Target {
 	go func(t Target) {
 		if err := n.describe(ctx, &t, dir); err != nil {
 			t.Error = err.Error()
+			t.Unmounted = errors.Is(err, disk.ErrNotMounted)
+			if next := hint.Of(err); t.Unmounted && next != "" {
+				t.Error += "; " + next
+			}
 		}
 		done <- t
 	}(t)
@@ -186,7 +193,11 @@ func (n LocalPath) inspect(ctx context.Context, t Target, dir string) Target {
 
 // describe sets the facts about the directory of t. They are in the names of its files, so it needs no key.
 func (n LocalPath) describe(ctx context.Context, t *Target, dir string) error {
-	if err := n.checkDirectory(dir); err != nil {
+	err := n.checkDirectory(dir)
+	if visible := err == nil || errors.Is(err, fs.ErrNotExist); visible {
+		err = cmp.Or(n.checkDisk(ctx, dir), err)
+	}
+	if err != nil {
 		return err
 	}
 	t.Network = disk.OnNetwork(n(dir))
@@ -200,7 +211,11 @@ func (n LocalPath) describe(ctx context.Context, t *Target, dir string) error {
 		return err
 	}
 	if t.By == ByArchiver {
-		if outline, err := (&archive.Archive{Bucket: files}).Outline(ctx); err == nil { // a command that reads it reports the error
+		outline, err := (&archive.Archive{Bucket: files}).Outline(ctx)
+		if errors.Is(err, disk.ErrNotMounted) {
+			return err
+		}
+		if err == nil { // a command that reads the archive reports other errors
 			t.Content = &outline
 		}
 		return nil

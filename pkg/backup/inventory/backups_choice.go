@@ -21,7 +21,7 @@ type NodeArchive struct {
 	Current bool `json:"current"` // it contains the current history of the cluster
 }
 
-// History is what the members know about the current history of their cluster.
+// History contains the facts that identify the current history of a cluster.
 type History struct {
 	Cluster string    // ID, in hexadecimal; "": not known, or several clusters serve
 	Serves  bool      // etcd accepts writes, so a working archiver is up to date
@@ -32,8 +32,8 @@ type History struct {
 // Choose returns the backup that commands use among the archives of several nodes. If none has the current history, or
 // if those that have it disagree, the backup has an Error.
 //
-// While etcd serves, all archives that are up to date have the same changes, so the one that reaches back farthest is
-// chosen. Otherwise it is the one with the highest revision.
+// While etcd serves, all archives that are up to date have the same changes, so Choose prefers the earliest
+// beginning. Otherwise it prefers the highest revision.
 func Choose(url string, all []NodeArchive, h History) KnownBackup {
 	all = slices.Clone(all)
 	for i, a := range all {
@@ -76,7 +76,7 @@ func Choose(url string, all []NodeArchive, h History) KnownBackup {
 	return k
 }
 
-// markReplaced clears Current for the archives that have ended, and contradict one that is up to date. A restore by hand
+// markReplaced clears Current for the archives that have ended, and contradict an up-to-date archive. A restore by hand
 // can keep the ID of the cluster.
 func markReplaced(all []NodeArchive, isUpToDate func(NodeArchive) bool) {
 	for i, old := range all {

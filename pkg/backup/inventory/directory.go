@@ -52,6 +52,10 @@ func (d ArchiveDir) Inspect(ctx context.Context, reserved []ReservedDir) (DirSta
 		return withProblem(err), nil
 	}
 
+	if err := LocalPath(d.locate).checkDisk(ctx, path.Clean(d.Path)); err != nil {
+		return withProblem(err), nil
+	}
+
 	existing, missing, err := d.walk()
 	if errors.Is(err, syscall.ENOTDIR) {
 		return withProblem(err), nil

@@ -10,5 +10,5 @@
 // archives of several nodes.
 //
 // directory*.go checks on a node whether a directory is a safe place for an archive, and creates it. With marks, several
-// nodes find out whether they share it.
+// nodes find out whether they share it. disk_record.go recognizes an unmounted disk by the record of an archiver.
 package inventory

@@ -7,7 +7,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 )
 
-// Records is what an archive records besides etcd's data.
+// Records contains the PKI backups, restore tests and losses that an archive lists.
 type Records struct {
 	PKIs    []archive.PKI // the stored files for new machines that are in force, newest first
 	Drilled time.Time     // last successful restore test; zero if there is none

@@ -37,7 +37,8 @@ func SearchArchive(ctx context.Context, a *archive.Archive, cluster *etcdclient.
 			return h, newest, err
 		}
 
-		h, newest = s.history(), s.at
+		h = s.history()
+		newest = s.at
 		if len(h.Deletions) > 0 || since.Before(begin) {
 			break
 		}

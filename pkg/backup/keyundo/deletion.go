@@ -23,7 +23,7 @@ type Deletion struct {
 
 	Keys   int
 	Bytes  int64  // of the keys and their values
-	Prefix string // the longest one that the keys have in common
+	Prefix string // the longest common prefix of the keys
 
 	// Truncated is set for a loop that may have begun before the history, so that Before lacks its first keys.
 	Truncated bool

@@ -10,7 +10,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 )
 
-// Action is what a plan does with a key.
+// Action is the decision of a plan for a key.
 type Action string
 
 // The actions.
@@ -22,7 +22,7 @@ const (
 	Same    Action = "same"    // it has the value already
 )
 
-// Result is what became of a key that a plan creates or replaces.
+// Result is the outcome of writing a key.
 type Result string
 
 // The results. "" means that the key was not written.
@@ -49,7 +49,7 @@ func (i *Item) Writes() bool { return i.Action == Create || i.Action == Replace 
 // Plan contains an item for each key of a state, which must stay open.
 type Plan struct {
 	Items []*Item
-	// Revision is that of the cluster when the plan was made, or Options.PlannedAt. No later value is replaced.
+	// Revision is the cluster's revision when the plan was made, or Options.PlannedAt. No later value is replaced.
 	Revision int64
 	// Lease is the lease of a key that was selected alone, if it still exists. The key gets it again, and otherwise none.
 	Lease int64
@@ -59,7 +59,7 @@ type Plan struct {
 	progress Progress
 }
 
-// Options say what a plan may overwrite.
+// Options specify which values a plan may overwrite.
 type Options struct {
 	Force     bool  // replace values that differ
 	PlannedAt int64 // the Revision of an earlier plan that the user has read; 0: there is none

@@ -42,7 +42,7 @@ type Keeper struct {
 const (
 	// listEvery is after how many intervals the archive is checked for the version of unchanged files.
 	listEvery = 6
-	// minorEvery is how often a change is stored that leaves the digest unchanged. A static pod may rewrite its files constantly,
+	// minorEvery is the minimum time between two versions with the same digest. A static pod may rewrite its files constantly,
 	// and no version is ever deleted.
 	minorEvery = time.Hour
 	// checkTimeout limits one check, because the clients of stores repeat a request for many minutes.

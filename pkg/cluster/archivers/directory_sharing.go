@@ -18,7 +18,7 @@ import (
 )
 
 // Probe sets Separate. It returns an ErrDirectory unless all nodes can write to the directory, and either all of them share
-// it or each has its own. Each node writes a file, reads those of the others, and removes its file. If the directory
+// it or each has its own. Each node writes a file, reads the other nodes' files, and removes its own. If the directory
 // is missing, the files are in its nearest parent.
 func (d *Directory) Probe(ctx context.Context) (err error) {
 	token := rand.Text()

@@ -12,7 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 )
 
-// keeperInterval is how often a keeper reads the files of its node.
+// keeperInterval is the time between two readings of a node's files.
 const keeperInterval = 10 * time.Second
 
 // NewKeeper returns the keeper for the node with a name, whose root directory is mounted at root. archiver is the address
@@ -29,7 +29,7 @@ func NewKeeper(a *archive.Archive, name, root, archiver string) *pkikeeper.Keepe
 }
 
 // checkAccepted returns an error unless the archiver at an address has found this cluster's history in the archive. The CAs
-// of a clone must not replace those of the archived cluster.
+// of a clone must not replace the archived cluster's CAs.
 func checkAccepted(ctx context.Context, address string) error {
 	status, err := inventory.AskArchiver(ctx, address)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 )
 
 // Seed copies the end of an archive into the directory of the archivers on new machines, and returns the nodes that have got
-// it. Their archivers then continue that archive, so it can go on being their copy. Seed changes no directory that
+// it. Their archivers then continue that archive, so it remains a valid destination for archive copy. Seed changes no directory that
 // has an archive.
 func Seed(ctx context.Context, nodes *fleet.Fleet, from *archive.Archive, path string) (seeded []string, err error) {
 	defer nodes.Waiting("the archive to be copied to " + path)()

@@ -16,18 +16,36 @@ import (
 
 // Status is the state of an archive, as its archivers report it.
 type Status struct {
-	URL      string        `json:"url"`
-	Time     time.Time     `json:"time"` // of the answers
-	Until    *time.Time    `json:"until,omitempty"`
-	Revision int64         `json:"revision"`
-	Late     bool          `json:"late"`             // the archive is older than it should be
-	Behind   []string      `json:"behind,omitempty"` // the nodes whose own archives are late, if each node has one
-	Proven   *time.Time    `json:"proven,omitempty"`
-	Drilled  *time.Time    `json:"drilled,omitempty"` // when a restore was last tested
-	PKI      *PKIStatus    `json:"pki,omitempty"`     // certificates and keys for new machines; nil if the archive cannot contain them
-	Nodes    []Archiver    `json:"nodes"`
-	Missing  []string      `json:"missing,omitempty"` // nodes where no archiver answers; they may be new
-	Risks    []bucket.Risk `json:"risks,omitempty"`   // settings of the store with which the archive can be lost, or that could not be read
+	URL       string        `json:"url"`
+	Time      time.Time     `json:"time"` // of the answers
+	Until     *time.Time    `json:"until,omitempty"`
+	Revision  int64         `json:"revision"`
+	Late      bool          `json:"late"`             // the archive is older than it should be
+	Behind    []string      `json:"behind,omitempty"` // the nodes whose own archives are late or missing, if each node has one
+	Proven    *time.Time    `json:"proven,omitempty"`
+	Drilled   *time.Time    `json:"drilled,omitempty"` // when a restore was last tested
+	PKI       *PKIStatus    `json:"pki,omitempty"`     // certificates and keys for new machines; nil if the archive cannot contain them
+	Nodes     []Archiver    `json:"nodes"`
+	Missing   []string      `json:"missing,omitempty"`   // nodes where no archiver answers; they may be new
+	Unmounted []Unmounted   `json:"unmounted,omitempty"` // nodes that lack the disk of the archive
+	Unreached []string      `json:"unreached,omitempty"` // nodes that did not answer, if each node has its own archive
+	Risks     []bucket.Risk `json:"risks,omitempty"`     // settings of the store with which the archive can be lost, or that could not be read
+}
+
+// Unmounted is a node on which the disk of the archive is not mounted.
+type Unmounted struct {
+	Node  string `json:"node"`
+	Error string `json:"error"` // with the way to fix it
+}
+
+// UnmountedOn returns the nodes that lack the disk of the archivers' directory.
+func UnmountedOn(plane *topology.ControlPlane) (all []Unmounted) {
+	for _, n := range plane.Nodes {
+		if dir, _ := n.BackupTarget(inventory.ByArchiver); dir.Unmounted {
+			all = append(all, Unmounted{n.Name, dir.Error})
+		}
+	}
+	return all
 }
 
 // ErrNotCurrent is returned if a backup is behind, or if its newest state cannot be restored.
@@ -93,27 +111,60 @@ func StatusOf(plane *topology.ControlPlane) *Status {
 	}
 
 	a.Late = !slices.ContainsFunc(a.Nodes, func(n Archiver) bool { return !n.Late(a.Time) })
-	if known := plane.KnownBackups(); len(known) > 0 && len(known[0].Archives) > 0 {
-		a.perNode()
+	a.Unmounted = UnmountedOn(plane)
+	if hasSeparateArchives(plane) {
+		a.perNode(plane)
 	}
 	a.PKI = pkiOf(plane)
 	return a
 }
 
-// perNode adapts the status to nodes that each have their own archive. No other archiver writes for one that is late, and
-// the loss of one disk is not that of the backup.
-func (s *Status) perNode() {
+// hasSeparateArchives reports whether the nodes do not share the archivers' directory: they have different archives, or only
+// one of those that answer has an archive on its disk.
+func hasSeparateArchives(plane *topology.ControlPlane) bool {
+	if known := plane.KnownBackups(); len(known) > 0 && len(known[0].Archives) > 0 {
+		return true
+	}
+
+	var with, without int
+	for _, n := range plane.Nodes {
+		if dir, _ := n.BackupTarget(inventory.ByArchiver); dir.Content != nil {
+			with++
+		} else if MayRunOn(n) {
+			without++
+		}
+	}
+	return with == 1 && without > 0
+}
+
+// perNode adapts the status to nodes that each have their own archive. No other archiver replaces a late or missing
+// one, and the loss of one disk is not the loss of the backup.
+func (s *Status) perNode(plane *topology.ControlPlane) {
 	for i, r := range s.Risks {
 		if r.Kind == disk.RiskShared {
 			s.Risks[i].Text = "the archive is on the disk that etcd uses, and can fill it: watch its free space"
 		}
 	}
-	for _, n := range s.Nodes {
-		if n.Late(s.Time) {
-			s.Behind = append(s.Behind, n.Node)
+	for _, n := range plane.Nodes {
+		if n.Report == nil {
+			s.Unreached = append(s.Unreached, n.Name)
+			continue
+		}
+
+		isLate := n.Report.Archiver != nil && n.Report.Archiver.Late(s.Time)
+		if isLate || slices.Contains(s.Missing, n.Name) {
+			s.Behind = append(s.Behind, n.Name)
 			s.Late = true
 		}
 	}
+}
+
+// WithoutPod returns the nodes of Missing that have no archiver's pod, and no known reason for that. They are probably new.
+func (s *Status) WithoutPod() []string {
+	return slices.DeleteFunc(slices.Clone(s.Missing), func(node string) bool {
+		hasPod := slices.ContainsFunc(s.Nodes, func(a Archiver) bool { return a.Node == node && a.Trouble != "" })
+		return hasPod || slices.ContainsFunc(s.Unmounted, func(u Unmounted) bool { return u.Node == node })
+	})
 }
 
 // supersedes reports whether a reported time replaces the known time, because it is later or no time is known yet.

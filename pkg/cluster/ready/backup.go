@@ -102,7 +102,7 @@ func (f *Facts) recent() Preparation {
 	status := hint.Plugin("archive status").For(f.Commands)
 	switch {
 	case f.isInstalled() && len(f.Archive.Behind) > 0:
-		return no("archiving is lagging on %s", notation.List(f.Archive.Behind)).next(status)
+		return no("the archive is behind or missing on %s", notation.List(f.Archive.Behind)).next(status)
 	case f.isInstalled() && f.Archive.Late:
 		return no("archiving is lagging: the archive ends %s ago", notation.Period(age)).next(status)
 	case f.isInstalled() && f.Backup.State.Revision < f.storedRevision():
@@ -290,7 +290,11 @@ func (f *Facts) drill() Preparation {
 
 func (f *Facts) standby() Preparation {
 	if missing := f.Archive.Missing; len(missing) > 0 {
-		return no("no archiver answers on %s", notation.List(missing)).next(hint.Plugin("archive install", f.backupURL()).For(f.Commands))
+		next := hint.Plugin("archive status")
+		if len(f.Archive.WithoutPod()) > 0 {
+			next = hint.Plugin("archive install", f.backupURL())
+		}
+		return no("no archiver answers on %s", notation.List(missing)).next(next.For(f.Commands))
 	}
 	var names []string
 	for _, n := range f.Archive.Nodes {

@@ -54,7 +54,8 @@ func (f *Facts) chooseBackup(ctx context.Context, sources Sources) {
 // isRequested reports whether the user has named a known backup.
 func (f *Facts) isRequested(k inventory.KnownBackup) bool {
 	samePath := archivepods.NormalURL(k.URL) == archivepods.NormalURL(f.Request.Backup)
-	return k.Location == f.Request.Backup || samePath && f.isOnOnlyNode(k) || slices.ContainsFunc(k.Archives, f.isRequestedArchive)
+	onOnlyNode := samePath && f.isOnOnlyNode(k)
+	return k.Location == f.Request.Backup || onOnlyNode || slices.ContainsFunc(k.Archives, f.isRequestedArchive)
 }
 
 func (f *Facts) isRequestedArchive(a inventory.NodeArchive) bool {

@@ -13,7 +13,7 @@ import (
 func (c *ControlPlane) KnownBackups() []inventory.KnownBackup {
 	var all []inventory.KnownBackup
 	for _, n := range c.withClients() {
-		if job, has := n.backupTarget(inventory.ByCron); has {
+		if job, has := n.BackupTarget(inventory.ByCron); has {
 			all = inventory.AddTarget(all, n.Name, job)
 		}
 	}
@@ -35,8 +35,9 @@ func (c *ControlPlane) archiversBackup() (k inventory.KnownBackup, has bool) {
 	k = inventory.KnownBackup{Target: inventory.Target{By: inventory.ByArchiver, URL: url}, Location: url}
 	var archives []inventory.NodeArchive
 	for _, n := range c.withClients() {
-		dir, _ := n.backupTarget(inventory.ByArchiver)
-		if !dir.Found || dir.URL != url {
+		dir, _ := n.BackupTarget(inventory.ByArchiver)
+		exists := dir.Found || dir.Unmounted
+		if !exists || dir.URL != url {
 			continue
 		}
 
@@ -46,7 +47,7 @@ func (c *ControlPlane) archiversBackup() (k inventory.KnownBackup, has bool) {
 		}
 		active := n.Report.Archiver != nil && n.Report.Archiver.Writing
 		switch hasContent := dir.Content != nil; {
-		case !k.Found, hasContent && k.Content == nil:
+		case !k.Found, k.Unmounted, hasContent && k.Content == nil:
 			k = here
 		case active && hasContent == (k.Content != nil):
 			k = here
@@ -97,8 +98,8 @@ func (c *ControlPlane) archiversURL() (url string) {
 	return url
 }
 
-// backupTarget returns the place to which a writer on the node stores its backups.
-func (n *Node) backupTarget(by inventory.Writer) (t inventory.Target, has bool) {
+// BackupTarget returns the place to which a writer on the node stores its backups.
+func (n *Node) BackupTarget(by inventory.Writer) (t inventory.Target, has bool) {
 	if n.Report == nil {
 		return t, false
 	}

@@ -115,11 +115,12 @@ type Installation struct {
 	Data      map[string][]byte // of the Secret that install has created; nil: there is none
 
 	Image       string // that the user has given; "": the pods run a program on their nodes
+	Program     string // see Config
+	Ready       int    // number of pods
 	Unencrypted bool
 	PerNode     bool // see Config
 
-	set   map[string]any // the DaemonSet or the Deployment
-	ready int32          // number of pods
+	set map[string]any // the DaemonSet or the Deployment
 }
 
 // Installation returns the current installation. Exists is false if there is none.
@@ -145,10 +146,11 @@ func (c *Cluster) Installation(ctx context.Context) (is Installation, err error)
 	is.set = object.Object
 	is.KeepPKI = hasKeeper(set.template.Spec)
 	is.URL, is.Arguments = archiverArguments(set.template.Spec)
-	is.ready = set.ready
+	is.Ready = int(set.ready)
 	is.Unencrypted = slices.Contains(is.Arguments, "--unencrypted")
 	is.PerNode = object.GetAnnotations()[perNode] != ""
-	if !kubeapi.UsesProgram(&set.template.Spec) {
+	is.Program = kubeapi.ProgramOf(&set.template.Spec)
+	if is.Program == "" {
 		is.Image = set.template.Spec.Containers[0].Image
 	}
 	if _, created := set.template.Annotations[secretDigest]; !created {

@@ -33,7 +33,7 @@ func (k JobKind) NameOn(node string) string {
 	return name[:min(len(name), maxCronName-len(hash))] + hash
 }
 
-// cronNodes returns the node of each CronJob of the job, or "" for one that runs on any node.
+// cronNodes returns the node of each CronJob of the job, or "" if the CronJob runs on any node.
 func (j Job) cronNodes() []string {
 	if len(j.Nodes) == 0 {
 		return []string{""}
@@ -100,7 +100,7 @@ func (c JobCluster) removeCronJobs(ctx context.Context, kind JobKind, keep []str
 	}
 
 	crons, err := c.nodeCronJobs(ctx, kind)
-	needless := len(names) > 0 && apierrors.IsForbidden(err) // a user who may not list them has installed none
+	needless := len(names) > 0 && apierrors.IsForbidden(err) // without that permission, the user cannot have installed any
 	if err != nil && !needless {
 		return nil, err
 	}

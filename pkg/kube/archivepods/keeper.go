@@ -16,7 +16,7 @@ const (
 	KeeperContainer = "keep-pki"
 	// KeeperVerb is the first argument of the plugin in that container. The URL of the archive and flags follow it.
 	KeeperVerb = "pod-keep-pki"
-	// KeeperRoot is where that container has the root directory of its node.
+	// KeeperRoot is the mount point of the node's root directory in that container.
 	KeeperRoot = "/host"
 	// KeeperNodeVariable is its environment variable with the name of the node.
 	KeeperNodeVariable = "ETCD_RESTORE_KEEPER_NODE"

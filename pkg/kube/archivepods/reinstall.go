@@ -8,7 +8,11 @@ import (
 	"strings"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/client-go/kubernetes/scheme"
+
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/kube/kubeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
 )
 
@@ -21,7 +25,7 @@ const (
 // Equal reports whether two installations have the same settings, and as many archivers that are ready.
 func (is Installation) Equal(other Installation) bool {
 	sameObjects := reflect.DeepEqual(is.set["spec"], other.set["spec"]) && reflect.DeepEqual(is.Data, other.Data)
-	return sameObjects && is.PerNode == other.PerNode && is.ready == other.ready
+	return sameObjects && is.PerNode == other.PerNode && is.Ready == other.Ready
 }
 
 // Command returns the command that installs the archivers and their jobs in a cluster that has none. It has placeholders
@@ -91,24 +95,43 @@ func (c JobCluster) All(ctx context.Context) (jobs []Job, err error) {
 	return jobs, nil
 }
 
-// InSnapshot reports whether a snapshot has the archivers, and returns the kinds of its jobs. It only reads keys, so it
-// also works if the values are encrypted.
-func InSnapshot(ctx context.Context, view *keyspace.View) (archivers bool, jobs []JobKind, err error) {
+// Stored describes the scheduled backup in a snapshot.
+type Stored struct {
+	Archivers bool
+	Jobs      []JobKind
+
+	URL     string // of the archive; "" if it is not known, because the DaemonSet is encrypted
+	Program string // see Config
+}
+
+// InSnapshot returns the archivers and the jobs in a snapshot. It finds them by their keys, so it also works if the values
+// are encrypted.
+func InSnapshot(ctx context.Context, view *keyspace.View) (s Stored, err error) {
 	err = view.History(ctx, 0, nil, func(c keyspace.Change) error {
 		if !c.Live {
 			return nil
 		}
-		archivers = archivers || bytes.HasSuffix(c.Key, []byte("/daemonsets/"+Namespace+"/"+Name))
-		_, name, isJob := bytes.Cut(c.Key, []byte("/cronjobs/"+Namespace+"/"))
-		if !isJob {
-			return nil
+		if bytes.HasSuffix(c.Key, []byte("/daemonsets/"+Namespace+"/"+Name)) {
+			s.readArchivers(c.Value)
 		}
+
+		_, name, isJob := bytes.Cut(c.Key, []byte("/cronjobs/"+Namespace+"/"))
 		for _, kind := range JobKinds() {
-			if bytes.HasPrefix(name, []byte(kind.Name())) && !slices.Contains(jobs, kind) {
-				jobs = append(jobs, kind)
+			if isJob && bytes.HasPrefix(name, []byte(kind.Name())) && !slices.Contains(s.Jobs, kind) {
+				s.Jobs = append(s.Jobs, kind)
 			}
 		}
 		return nil
 	})
-	return archivers, jobs, err
+	return s, err
+}
+
+// readArchivers sets the facts in the stored value of the DaemonSet.
+func (s *Stored) readArchivers(value []byte) {
+	s.Archivers = true
+	var set appsv1.DaemonSet
+	if _, _, err := scheme.Codecs.UniversalDeserializer().Decode(value, nil, &set); err == nil {
+		s.URL, _ = archiverArguments(set.Spec.Template.Spec)
+		s.Program = kubeapi.ProgramOf(&set.Spec.Template.Spec)
+	}
 }

@@ -1,7 +1,6 @@
 package kubeapi
 
 import (
-	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -21,9 +20,14 @@ func FromSecret(variable, secret, key string) corev1.EnvVar {
 
 const programVolume = "program"
 
-// UsesProgram reports whether UseProgram was applied to a pod.
-func UsesProgram(pod *corev1.PodSpec) bool {
-	return slices.ContainsFunc(pod.Volumes, func(v corev1.Volume) bool { return v.Name == programVolume })
+// ProgramOf returns the path that UseProgram has given to a pod, or "".
+func ProgramOf(pod *corev1.PodSpec) string {
+	for _, v := range pod.Volumes {
+		if v.Name == programVolume && v.HostPath != nil {
+			return v.HostPath.Path
+		}
+	}
+	return ""
 }
 
 // UseProgram makes the first container run a copy of etcdctl-snapshot-x that is on the node.

@@ -9,13 +9,13 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
-// Beyond is what an archive keeps although it is older than its policy.
+// Beyond lists the timelines that an archive keeps although they are older than its policy.
 type Beyond struct {
 	Timelines []archive.EndedLine `json:"timelines"` // of which the last snapshot and its changes are kept
 	Command   string              `json:"command"`   // deletes them
 }
 
-// beyond returns what an archive keeps from before since, or nil.
+// beyond returns the timelines that an archive keeps from before since, or nil.
 func (p *Policy) beyond(ctx context.Context, access *Access, a *archive.Archive, since time.Time) (*Beyond, error) {
 	ended, err := a.EndedBefore(ctx, since)
 	if len(ended) == 0 {
@@ -42,7 +42,7 @@ func RecordedPolicy(ctx context.Context, a *archive.Archive) (p Policy, byJob bo
 	return p, false, nil
 }
 
-// ReadBeyond returns what an archive keeps beyond its recorded policy, or nil. It needs no key.
+// ReadBeyond returns the timelines that an archive keeps beyond its recorded policy, or nil. It needs no key.
 func ReadBeyond(ctx context.Context, access *Access, a *archive.Archive) (*Beyond, error) {
 	recorded, _, err := RecordedPolicy(ctx, a)
 	if recorded.IsZero() {

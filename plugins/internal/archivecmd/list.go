@@ -26,7 +26,7 @@ type Listing struct {
 	WriteOnlyKey bool     `json:"writeOnlyKey,omitempty"` // the given key cannot restore anything
 	Unrestorable string   `json:"unrestorable,omitempty"` // why the newest state cannot be restored
 
-	Beyond *Beyond `json:"beyondPolicy,omitempty"` // what is kept although it is older than the recorded policy
+	Beyond *Beyond `json:"beyondPolicy,omitempty"` // timelines that are kept although they are older than the recorded policy
 
 	Snapshots []ListedSnapshot `json:"-"` // the oldest first
 }

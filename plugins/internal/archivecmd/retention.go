@@ -39,7 +39,7 @@ const lossUnknown = "unknown"
 // lossTimelines is the value of --give-up for the ends of earlier timelines, which every policy keeps.
 const lossTimelines = "timelines"
 
-// losses returns the values of --give-up: one for each tier, in their order, and then the others.
+// losses returns the values of --give-up: one for each tier, in their order, and then the values that are not tiers.
 func losses() []string {
 	return []string{"changes", "daily", "weekly", "monthly", lossUnknown, lossTimelines}
 }

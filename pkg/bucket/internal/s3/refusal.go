@@ -20,6 +20,7 @@ const (
 	locked                        // a lock or a retention protects the object
 	conflict                      // another request has written the same name simultaneously
 	wrongRegion                   // the bucket is in another region
+	full                          // a quota or the disk has no space left
 	serverFailed                  // the request may succeed later
 )
 
@@ -32,7 +33,7 @@ func refusalOf(err error) refusal {
 		return notImplemented
 	case minio.AccessDenied:
 		return denied
-	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken", "InvalidTokenId":
+	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken", "InvalidTokenId", "Unauthorized": // the last is R2's
 		return badKeys
 	case minio.NoSuchKey, minio.NoSuchVersion:
 		return missing
@@ -49,6 +50,10 @@ func refusalOf(err error) refusal {
 			return wrongRegion
 		}
 		return badKeys
+	case "QuotaExceeded", "XMinioAdminBucketQuotaExceeded", "XMinioStorageFull": // Ceph sends 403, and MinIO 400 and 507
+		return full
+	case "SlowDown", "ServiceUnavailable", "InternalError":
+		return serverFailed
 	case minio.NoSuchBucket, minio.NoSuchUpload, "RequestTimeout":
 		return otherError
 	}

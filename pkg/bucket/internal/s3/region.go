@@ -22,7 +22,7 @@ type regionTransport struct {
 	region        atomic.Pointer[string] // of the bucket; nil until the store has named another one
 }
 
-// regionName matches what can be a part of a host name.
+// regionName matches a region that is safe in a host name.
 var regionName = regexp.MustCompile(`^[a-z0-9-]+$`)
 
 func (t *regionTransport) RoundTrip(r *http.Request) (*http.Response, error) {

@@ -88,7 +88,9 @@ func (b *bucket) explainFor(ctx context.Context, permissions, name string, err e
 	switch {
 	case why == wrongRegion:
 		return hint.New(fmt.Errorf("%w: %s is in another region: %w", store.ErrSetting, b.url, err),
-			"if you have set an endpoint, use that of the bucket's region. Set that region: export AWS_REGION=%s", regionWord(answer.Region))
+			"if you have set an endpoint, use the endpoint for the bucket's region. Set that region: export AWS_REGION=%s", regionWord(answer.Region))
+	case why == full:
+		return hint.New(fmt.Errorf("%s: the backup storage is full: %s: %w", at, answer.Code, err), "raise its quota, or delete old data with archive prune")
 	case why == locked:
 		return hint.New(fmt.Errorf("%s: %w: %w", at, store.ErrDenied, err),
 			"a lock protects this object for a period that counts from its upload: wait until it ends, or give a longer --keep")

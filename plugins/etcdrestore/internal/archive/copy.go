@@ -92,7 +92,8 @@ func (o *ArchiveCopyOptions) Validate() error {
 
 // Run copies the archive, and prunes the copy with --keep.
 func (o *ArchiveCopyOptions) Run(ctx context.Context) error {
-	onNodes := notation.IsNodePath(o.From) || o.installed && cli.OnlyOnNodes(o.From)
+	installedOnNodes := o.installed && cli.OnlyOnNodes(o.From)
+	onNodes := notation.IsNodePath(o.From) || installedOnNodes
 	if !onNodes {
 		return o.run(ctx)
 	}

@@ -144,7 +144,7 @@ type ArchiveInstallOptions struct {
 	directory *nodeapi.Bucket   // the directory of the archive; nil for a bucket, and if no node has answered
 	onlyOn    notation.NodePath // that directory, if it is on a disk of the only node
 
-	directories []*nodeapi.Bucket // directory, and those of the other nodes if each has its own
+	directories []*nodeapi.Bucket // one for each node if they have separate archives; otherwise only directory
 	created     bool              // this command has created a directory
 }
 
@@ -370,7 +370,7 @@ func (o *ArchiveInstallOptions) install(ctx context.Context, in *installation, f
 		return err
 	}
 	report.set = in.set
-	report.setArchives(in.nodes)
+	report.setArchives(in.nodes, o.directories)
 	report.keepsPKI = o.keepPKI
 	report.JobsUnknown = in.noJobs
 
@@ -420,7 +420,7 @@ func (o *ArchiveInstallOptions) prepare(ctx context.Context, in *installation) e
 func (o *ArchiveInstallOptions) finish(ctx context.Context, in *installation, nodes *fleet.Fleet, report *archiveInstalled) *topology.ControlPlane {
 	o.sayNew(in.Cluster.Warnings(ctx))
 	plane := o.addOutlook(ctx, nodes, in.Config, report)
-	report.pkiStored = hasCurrentPKI(archiveOf(plane), in.Before.Data[archivepods.KeyName], in.Config.Data[archivepods.KeyName])
+	report.pkiStored = hasCurrentPKI(archiveOf(plane), in.keepsKey())
 	if in.Config.Program == "" {
 		return plane
 	}

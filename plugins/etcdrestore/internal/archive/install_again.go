@@ -76,7 +76,9 @@ func (o *ArchiveInstallOptions) keepInstalled(in *installation) error {
 	}
 
 	installedKey := before.Data[archivecmd.CustomerKeyVariable]
-	if installedKey != nil && before.Secret == "" && o.Secret == "" && customerKey == nil && !given("sse-c-key") && archivepods.FlagIn(fromUser, "sse") == "" {
+	ownSecret := before.Secret == "" && o.Secret == ""
+	otherEncryption := customerKey != nil || given("sse-c-key") || archivepods.FlagIn(fromUser, "sse") != ""
+	if installedKey != nil && ownSecret && !otherEncryption {
 		o.Archives.CustomerKeyFile = string(installedKey) // it accepts the key instead of a path
 		kept = append(kept, "--sse-c-key")
 	}

@@ -17,8 +17,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
-// prepareDirectory checks the directory of the archive on the nodes, and creates it if the user agrees. If the archivers
-// already use it, a problem is only a warning, so that they can still be updated.
+// prepareDirectory checks the directory of the archive on the nodes, and creates it if the user agrees. If archivers
+// already work in it on all nodes, a problem is only a warning, so that they can still be updated.
 func (o *ArchiveInstallOptions) prepareDirectory(ctx context.Context, in *installation, nodes *fleet.Fleet) error {
 	dir, err := archivers.InspectDirectory(ctx, nodes, in.Config.Directory)
 	if ctx.Err() != nil {
@@ -33,7 +33,8 @@ func (o *ArchiveInstallOptions) prepareDirectory(ctx context.Context, in *instal
 	if !o.noProbe {
 		err = o.checkDirectory(ctx, in, dir, inUse)
 	}
-	if inUse && errors.Is(err, archivers.ErrDirectory) {
+	worksEverywhere := inUse && in.Before.Ready >= len(dir.Nodes)
+	if worksEverywhere && errors.Is(err, archivers.ErrDirectory) {
 		o.Say("warning: %v. To fix this: %s", err, output.HintOf(err))
 	} else if err != nil {
 		return err
@@ -89,7 +90,7 @@ func (o *ArchiveInstallOptions) checkDirectory(ctx context.Context, in *installa
 	return nil
 }
 
-// describePerNode returns what the user has to know about separate archives before the question.
+// describePerNode returns the explanation of separate archives that precedes the question.
 func (o *ArchiveInstallOptions) describePerNode(dir *archivers.Directory) string {
 	var names []string
 	for _, n := range dir.Nodes {

@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/archivers"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/kube/archivepods"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -30,11 +31,20 @@ func (o *ArchiveInstallOptions) validatePKI() error {
 }
 
 // hasCurrentPKI reports whether keep-pki need not run again: the archive has the current files, and the installation has not
-// changed the key, which could have a new holder. status and the keys are nil if they are not known.
-func hasCurrentPKI(status *archiveStatus, keyBefore, key []byte) bool {
+// changed the key, which could have a new holder. status is nil if it is not known.
+func hasCurrentPKI(status *archiveStatus, sameKey bool) bool {
 	filesCurrent := status != nil && status.PKI != nil && status.PKI.State == archivers.PKIKept
-	sameKey := key != nil && bytes.Equal(key, keyBefore)
 	return filesCurrent && sameKey
+}
+
+// keepsKey reports whether the stored CAs are encrypted for the archivers' key after the installation, too. If that key is in
+// the user's Secret, only the container keep-pki notices a change, and it then stores the files again.
+func (in *installation) keepsKey() bool {
+	if in.Config.Secret != "" {
+		return in.Config.KeepPKI && in.Before.KeepPKI && in.Config.Secret == in.Before.Secret
+	}
+	key := in.Config.Data[archivepods.KeyName]
+	return key != nil && bytes.Equal(key, in.Before.Data[archivepods.KeyName])
 }
 
 // decidePKI sets whether the pods back up the CAs. Without --keep-pki, it asks at a terminal. --yes does not agree.
@@ -49,7 +59,7 @@ func (o *ArchiveInstallOptions) decidePKI(ctx context.Context, in *installation)
 	return ctx.Err()
 }
 
-// storePKI does what archive keep-pki does, so that the archive has the files of all nodes when the command ends.
+// storePKI stores the CAs and keys like archive keep-pki, so that the archive has the files of all nodes when the command ends.
 func (o *ArchiveInstallOptions) storePKI(ctx context.Context, in *installation, nodes *fleet.Fleet, plane *topology.ControlPlane) (*archivePKIKept, error) {
 	key, err := o.archiversKey(ctx, in)
 	if err != nil {

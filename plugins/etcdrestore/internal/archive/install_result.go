@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/archivepods"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -38,18 +39,25 @@ type archiveInstalled struct {
 	keepsPKI  bool              // the pods store the CAs when they change
 	pkiStored bool              // keep-pki need not run again
 	onlyOn    notation.NodePath // the directory of the archive, if it is on a disk of the only node
+	copyFrom  string            // the one of Archives that the printed command copies
 }
 
-// setArchives sets the archives of the nodes that have their own.
-func (a *archiveInstalled) setArchives(nodes []string) {
+// setArchives sets the archives of the nodes that have their own. reached has the archives of the nodes that have answered.
+func (a *archiveInstalled) setArchives(nodes []string, reached []*nodeapi.Bucket) {
 	for _, node := range slices.Sorted(slices.Values(nodes)) {
-		a.Archives = append(a.Archives, notation.NodePath{Node: node, File: archivepods.NormalURL(a.URL)}.String())
+		location := notation.NodePath{Node: node, File: archivepods.NormalURL(a.URL)}.String()
+		a.Archives = append(a.Archives, location)
+		if slices.ContainsFunc(reached, func(b *nodeapi.Bucket) bool { return b.URL() == location }) {
+			a.copyFrom = cmp.Or(a.copyFrom, location)
+		}
 	}
 }
 
 func (a archiveInstalled) Words() string {
 	var p output.Page
 	switch {
+	case a.Ready > 0 && a.Ready < a.Nodes:
+		p.Line("archiving to %s on only %d of %d control-plane nodes", a.URL, a.Ready, a.Nodes)
 	case a.Ready > 0 && len(a.Archives) > 1:
 		p.Line("archiving to %s on each of %d control-plane nodes", a.URL, a.Nodes)
 	case a.Ready > 0:
@@ -66,7 +74,7 @@ func (a archiveInstalled) Words() string {
 	copies := slices.ContainsFunc(a.Jobs, func(j archivepods.JobState) bool { return j.Kind == archivepods.CopyJob })
 	if len(a.Archives) > 1 && !copies {
 		p.Line("The backup is lost if all these nodes are. Copy it to this machine, now and regularly, always from the same node:")
-		p.Command(archivepods.CopyHere(a.Archives[0], a.Jobs).Via(a.target.Flags).For(a.target))
+		p.Command(archivepods.CopyHere(cmp.Or(a.copyFrom, a.Archives[0]), a.Jobs).Via(a.target.Flags).For(a.target))
 	} else if a.onlyOn.Node != "" {
 		p.Line("The backup is lost with %s. Copy it to this machine, now and regularly:", a.onlyOn.Node)
 		p.Command(archivepods.CopyHere(a.onlyOn.String(), a.Jobs).Via(a.target.Flags).For(a.target))

@@ -59,9 +59,25 @@ func TestInstalledSuggestsKeepPKI(t *testing.T) {
 		"the user's Secret": {with(archivers.PKIKept), nil, nil, true},
 		"no node was asked": {nil, key, key, true},
 	} {
-		text := archiveInstalled{URL: "s3://backups/prod", encrypted: true, pkiStored: hasCurrentPKI(tc.status, tc.before, tc.now)}.Words()
+		in := &installation{Installation: &archivers.Installation{}}
+		in.Before.Data = map[string][]byte{archivepods.KeyName: tc.before}
+		in.Config.Data = map[string][]byte{archivepods.KeyName: tc.now}
+		text := archiveInstalled{URL: "s3://backups/prod", encrypted: true, pkiStored: hasCurrentPKI(tc.status, in.keepsKey())}.Words()
 		if strings.Contains(text, "keep-pki") != tc.suggests {
 			t.Errorf("%s:\n%s", name, text)
+		}
+	}
+}
+
+// A second installation with the user's Secret does not store the same CAs again, because the pods store them for a new key.
+func TestInstallKeepsPKIWithSecret(t *testing.T) {
+	t.Parallel()
+	for secretBefore, want := range map[string]bool{"mine": true, "other": false, "": false} {
+		in := &installation{Installation: &archivers.Installation{
+			Before: archivepods.Installation{Secret: secretBefore, KeepPKI: true}, Config: archivepods.Config{Secret: "mine", KeepPKI: true},
+		}}
+		if in.keepsKey() != want {
+			t.Errorf("after the Secret %q: got %t", secretBefore, !want)
 		}
 	}
 }

@@ -74,7 +74,7 @@ func (o *ArchiveStatusOptions) Run(ctx context.Context) error {
 	s.hints = o.Hints()
 	s.target = o.Hints()
 	s.estimate(s.URL, s.sample())
-	return cmp.Or(o.Print(o.Streams.Out, s), s.undecided(), s.verdict())
+	return cmp.Or(o.Print(o.Streams.Out, s), s.verdict(), s.undecided())
 }
 
 func (o *ArchiveStatusOptions) status(ctx context.Context) (*archiveStatus, error) {
@@ -154,7 +154,9 @@ func (o *ArchiveStatusOptions) noArchiver(plane *topology.ControlPlane) error {
 		asked = asked || archivers.MayRunOn(n)
 	}
 
-	switch {
+	switch unmounted := archivers.UnmountedOn(plane); {
+	case len(unmounted) > 0:
+		return fmt.Errorf("%w: NOT ARCHIVING on %s: %s", archivers.ErrNotCurrent, unmounted[0].Node, unmounted[0].Error)
 	case archivers.LastURL(plane) != "":
 		return output.WithHint(fmt.Errorf("%w: NOT ARCHIVING: %w", archivers.ErrNotCurrent, errNoArchive), "%s", o.begin(plane))
 	case asked:
@@ -206,6 +208,11 @@ func (a *archiveStatus) late(p *output.Page) {
 	warning := "NOT ARCHIVING" + output.Prefixed(" on ", notation.List(a.Behind)) + ": "
 	if slices.ContainsFunc(a.Nodes, func(n archivers.Archiver) bool { return n.Trouble != "" }) {
 		p.Fact("Warning:", "%sthe errors of the archivers are below", warning)
+		return
+	}
+	lacksArchive := len(a.Behind) > 0 && len(a.Missing) > 0
+	if lacksArchive || len(a.Unmounted) > 0 {
+		p.Fact("Warning:", "%sthe cause is below", warning)
 		return
 	}
 
@@ -279,6 +286,11 @@ func (a *archiveStatus) describeArchivers(p *output.Page) {
 		}
 	}
 
+	a.tabulateArchivers(p)
+	a.describeErrors(p)
+}
+
+func (a *archiveStatus) tabulateArchivers(p *output.Page) {
 	rows := [][]string{{"NODE", "ARCHIVER", "NOT STORED"}}
 	if a.setLogs != "" {
 		rows[0] = []string{"POD", "STATE", "NOT STORED"}
@@ -295,19 +307,38 @@ func (a *archiveStatus) describeArchivers(p *output.Page) {
 		}
 		rows = append(rows, []string{n.Node, does, output.Size(n.Spooled)})
 	}
-	p.Raw("")
-	p.Table(rows)
-
-	for _, n := range a.Nodes {
-		if n.Trouble != "" {
-			p.Fold("", "  ", fmt.Sprintf("%s: %s", n.Node, n.Trouble))
-		}
-		if n.HeartbeatError != "" {
-			p.Fold("", "  ", fmt.Sprintf("%s: %s", n.Node, n.HeartbeatError))
+	for _, node := range a.Missing {
+		if !slices.ContainsFunc(a.Nodes, func(n archivers.Archiver) bool { return n.Node == node }) {
+			rows = append(rows, []string{node, "none", "-"})
 		}
 	}
-	if len(a.Missing) > 0 {
-		p.Line("no archiver answers on %s. If a node is new, install its archiver:", strings.Join(a.Missing, ", "))
+	for _, node := range a.Unreached {
+		rows = append(rows, []string{node, "unknown", "-"})
+	}
+
+	p.Raw("")
+	p.Table(rows)
+}
+
+// describeErrors adds why the archivers of single nodes do not work.
+func (a *archiveStatus) describeErrors(p *output.Page) {
+	for _, u := range a.Unmounted {
+		p.Fold("", "  ", u.Node+": "+u.Error)
+	}
+	for _, n := range a.Nodes {
+		if n.Trouble != "" {
+			p.Fold("", "  ", n.Node+": "+n.Trouble)
+		}
+		if n.HeartbeatError != "" {
+			p.Fold("", "  ", n.Node+": "+n.HeartbeatError)
+		}
+	}
+
+	if len(a.Unreached) > 0 {
+		p.Line("No answer from %s, so the archive there is not listed, and commands do not use it.", notation.List(a.Unreached))
+	}
+	if nodes := a.WithoutPod(); len(nodes) > 0 {
+		p.Line("No archiver runs on %s. If a node is new, install its archiver:", notation.List(nodes))
 		p.Command(hint.Plugin("archive install", a.URL).For(a.hints))
 	}
 }

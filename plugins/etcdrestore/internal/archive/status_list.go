@@ -96,6 +96,9 @@ func statusOfList(all []listedBackup, now time.Time) (*archiveStatus, error) {
 	}
 
 	first := all[0]
+	if isUnrestorable(first.err) {
+		return nil, fmt.Errorf("%w%.0w", first.err, archivers.ErrNotCurrent)
+	}
 	if first.Writer == nil {
 		return nil, first.err
 	}

@@ -73,6 +73,9 @@ func (a *archiveStatus) describeChoice(p *output.Page) {
 	}
 	p.Raw("")
 	p.Table(rows)
+	if k.Error != "" && a.verdict() != nil { // otherwise it is the error of the command
+		p.Line("%s", k.Error)
+	}
 
 	if unpruned := archivepods.Unpruned(a.Jobs, k.Archives); len(unpruned) > 0 {
 		p.Line("No CronJob prunes the archive on %s. To give each node its own:", notation.List(slices.Sorted(slices.Values(unpruned))))
@@ -80,7 +83,7 @@ func (a *archiveStatus) describeChoice(p *output.Page) {
 	}
 }
 
-// describeBeyond adds what the archive keeps beyond its policy.
+// describeBeyond adds the timelines that the archive keeps beyond its policy.
 func (b listedBackup) describeBeyond(p *output.Page) {
 	if b.Content != nil && b.Content.Beyond != nil {
 		p.Raw("")

@@ -49,7 +49,7 @@ func useRecords(plane *topology.ControlPlane, backups []listedBackup) {
 	}
 }
 
-// describeRecords adds what the archive records besides etcd's data.
+// describeRecords adds the archive's losses, restore tests and PKI backups.
 func (a *archiveStatus) describeRecords(p *output.Page) {
 	for _, n := range a.Nodes {
 		if n.Lost != nil && isRecentLoss(*n.Lost, a.Time) {

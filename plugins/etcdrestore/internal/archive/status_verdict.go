@@ -33,7 +33,7 @@ func (b listedBackup) checkNewest() error {
 	switch {
 	case b.Content != nil:
 		why = b.Content.Unrestorable
-	case errors.Is(b.err, archive.ErrEmpty), errors.Is(b.err, archive.ErrForged), errors.Is(b.err, archive.ErrGap):
+	case isUnrestorable(b.err):
 		why = b.Error
 	}
 	if why == "" {
@@ -41,6 +41,11 @@ func (b listedBackup) checkNewest() error {
 	}
 	return hint.New(fmt.Errorf("%w: the newest state in %s cannot be restored: %s", archivers.ErrNotCurrent, b.Location, why),
 		"a running archiver replaces missing objects within minutes. If this error remains, take a snapshot now: %s", hint.Plugin("save", "snapshot.db"))
+}
+
+// isUnrestorable reports whether the error of a listing shows that the archive has no state that can be restored.
+func isUnrestorable(err error) bool {
+	return errors.Is(err, archive.ErrEmpty) || errors.Is(err, archive.ErrForged) || errors.Is(err, archive.ErrGap)
 }
 
 // checkWriter returns an error if the nodes know the backup, but no longer write it. archiving is true if archivers run.

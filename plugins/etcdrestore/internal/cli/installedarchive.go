@@ -125,7 +125,7 @@ func FindArchive(cmd *cobra.Command, streams Streams, opts *Options) (string, er
 	return archives.Attach(ctx, known.Location)
 }
 
-// archiversBackup returns what the nodes know about the archive of their archivers, or the zero value.
+// archiversBackup returns the archive that the nodes report for their archivers, or the zero value.
 func (n *NodeArchives) archiversBackup() inventory.KnownBackup {
 	if n.Plane != nil {
 		if known := n.Plane.KnownBackups(); len(known) > 0 && known[0].By == inventory.ByArchiver {
@@ -135,7 +135,7 @@ func (n *NodeArchives) archiversBackup() inventory.KnownBackup {
 	return inventory.KnownBackup{}
 }
 
-// choose attaches the chosen one of the nodes' archives, and says which it is.
+// choose attaches the chosen one of the nodes' archives, and prints its location.
 func (n *NodeArchives) choose(ctx context.Context, known inventory.KnownBackup) (string, error) {
 	if err := n.CheckChoice(ctx); err != nil {
 		return "", err

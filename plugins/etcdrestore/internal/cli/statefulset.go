@@ -88,7 +88,7 @@ func ReleaseImage() (string, error) {
 // releaseImages is the name of a release's image, without its version.
 const releaseImages = "ghcr.io/etcd-restore/etcd-restore:"
 
-// IsReleaseImage reports whether an image is that of any release.
+// IsReleaseImage reports whether an image belongs to any release.
 func IsReleaseImage(image string) bool { return strings.HasPrefix(image, releaseImages) }
 
 // OpenStatefulSet reads the StatefulSet in the flags. It starts no work pod.

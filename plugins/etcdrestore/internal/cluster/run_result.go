@@ -192,7 +192,7 @@ func (r clusterResult) printRemainingWork(p *output.Page) {
 	printVersionWarnings(p, r.versions)
 	printKubelets(p, r.kubelets, r.Downgrade)
 	if r.Unarchived != "" {
-		p.Section("The restore has removed the scheduled backup, or a part of it. To bring it back:")
+		p.Section("The restore has removed or changed the scheduled backup. To bring it back:")
 		p.Command(r.Reinstall)
 	}
 }

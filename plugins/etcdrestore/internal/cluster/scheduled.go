@@ -13,13 +13,15 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 )
 
-// scheduledBackup is what archive install has created in a cluster before a restore. These objects are in etcd, so
+// scheduledBackup describes the archivers and CronJobs of a cluster before a restore. These objects are in etcd, so
 // a snapshot from before their installation removes them.
 type scheduledBackup struct {
 	url     string
 	jobs    []archivepods.JobKind
 	install hint.Command // installs all of it again
-	removal string       // what the restore does to it; "": nothing, or it is not known
+	exact   bool         // the API server has reported the settings, so install has all of them
+	program string       // path of the archivers' program on the nodes; only with exact
+	removal string       // the effect of the restore on it; "": none, or it is not known
 }
 
 // scheduledTimeout limits each attempt to read the settings, which must not delay a restore.
@@ -33,15 +35,16 @@ func (r *plannedRestore) findScheduled(ctx context.Context, access *archivecmd.A
 	}
 
 	b := &scheduledBackup{url: status.URL}
-	installed := false
 	if k := r.Plane.Kubernetes; k != nil && !k.Unproven {
 		is, jobs, err := readInstalled(ctx, r.cluster)
-		if installed = err == nil && is.Exists; installed {
+		if err == nil && is.Exists {
+			b.exact = true
+			b.program = is.Program
 			b.install = is.Command(jobs)
 			b.jobs = kindsOf(jobs)
 		}
 	}
-	if !installed {
+	if !b.exact {
 		r.readRecorded(ctx, access, b, status)
 	}
 
@@ -80,7 +83,7 @@ func kindsOf(jobs []archivepods.Job) (kinds []archivepods.JobKind) {
 	return kinds
 }
 
-// readRecorded sets what the archive and the archivers show of the settings, for a cluster without an API server.
+// readRecorded takes the settings from the archive and the archivers, for a cluster without an API server.
 func (r *plannedRestore) readRecorded(ctx context.Context, access *archivecmd.Access, b *scheduledBackup, status *archivers.Status) {
 	ctx, cancel := context.WithTimeout(ctx, scheduledTimeout)
 	defer cancel()
@@ -101,11 +104,10 @@ func (r *plannedRestore) readRecorded(ctx context.Context, access *archivecmd.Ac
 	b.install = b.install.When(hasPKI || hasKeeper, "keep-pki").When(!encrypted, "unencrypted")
 }
 
-// removalOf returns what the restore does to the scheduled backup, or "".
+// removalOf returns the effect of the restore on the scheduled backup, or "".
 func (r *plannedRestore) removalOf(ctx context.Context, b *scheduledBackup) string {
-	all := "the scheduled backup to " + b.url
 	if notation.IsNodePath(r.Request.Snapshot) {
-		return "if the snapshot is from before archive install, the restore removes " + all
+		return "if the snapshot is from before archive install, the restore removes the scheduled backup to " + b.url
 	}
 	if r.File == nil { // the data of a member
 		return ""
@@ -121,21 +123,42 @@ func (r *plannedRestore) removalOf(ctx context.Context, b *scheduledBackup) stri
 		return ""
 	}
 
-	hasArchivers, jobs, err := archivepods.InSnapshot(ctx, view)
-	switch lost := b.jobsBesides(jobs); {
-	case err != nil: // the checks report a damaged snapshot
-	case !hasArchivers:
+	stored, err := archivepods.InSnapshot(ctx, view)
+	if err != nil { // the checks report a damaged snapshot
+		return ""
+	}
+	return b.replacedBy(stored)
+}
+
+// replacedBy returns the effect on the backup if the cluster gets the objects of a snapshot, or "".
+func (b *scheduledBackup) replacedBy(stored archivepods.Stored) string {
+	all := "the scheduled backup to " + b.url
+	switch lost := b.jobsBesides(stored.Jobs); {
+	case !stored.Archivers:
 		return "the restore removes " + all + ", because the snapshot is from before archive install"
+	case stored.URL != "" && !b.hasURL(stored.URL):
+		return "the restore removes " + all + ", because the archivers in the snapshot write to " + stored.URL
+	case b.lacksProgram(stored.Program):
+		return "the restore stops " + all + ", because the archivers in the snapshot need a program that a later archive install has removed"
 	case len(lost) > 0:
 		return "the restore removes a part of " + all + ": the snapshot has no CronJob for archive " + notation.List(lost)
 	}
 	return ""
 }
 
-// jobsBesides returns the kinds of jobs that the backup has, and that are not in others.
-func (b *scheduledBackup) jobsBesides(others []archivepods.JobKind) (names []string) {
+func (b *scheduledBackup) hasURL(url string) bool {
+	return archivepods.NormalURL(url) == archivepods.NormalURL(b.url)
+}
+
+// lacksProgram reports whether the nodes no longer have a program of archivers. archive install keeps only the newest one.
+func (b *scheduledBackup) lacksProgram(path string) bool {
+	return path != "" && b.program != "" && path != b.program
+}
+
+// jobsBesides returns the kinds of jobs that the backup has, and that are not in kept.
+func (b *scheduledBackup) jobsBesides(kept []archivepods.JobKind) (names []string) {
 	for _, kind := range b.jobs {
-		if !slices.Contains(others, kind) {
+		if !slices.Contains(kept, kind) {
 			names = append(names, string(kind))
 		}
 	}
@@ -150,7 +173,7 @@ func (b *scheduledBackup) warning() string {
 	return b.removal + ". The command that brings it back is printed afterwards"
 }
 
-// isRemoved reports whether the restored cluster lacks the archivers, or one of their jobs. b may be nil.
+// isRemoved reports whether the restored cluster lacks the backup, or has other settings for it. b may be nil.
 func (b *scheduledBackup) isRemoved(ctx context.Context, o *cli.ClusterOptions) bool {
 	if b == nil {
 		return false
@@ -159,5 +182,7 @@ func (b *scheduledBackup) isRemoved(ctx context.Context, o *cli.ClusterOptions) 
 	if err != nil {
 		return b.removal != ""
 	}
-	return !is.Exists || len(b.jobsBesides(kindsOf(jobs))) > 0
+	otherSettings := b.exact && is.Command(jobs).String() != b.install.String()
+	restored := archivepods.Stored{Archivers: is.Exists, Jobs: kindsOf(jobs), URL: is.URL, Program: is.Program}
+	return otherSettings || b.replacedBy(restored) != ""
 }

@@ -33,7 +33,8 @@ func (c choice) isOne() bool { return len(c.names) > 0 || c.key != "" }
 func (c choice) is(p kubeobject.Path) bool {
 	byName := len(c.names) == 0 || slices.Contains(c.names, p.Name)
 	byNamespace := c.namespace == "" || p.Namespace == "" || c.namespace == p.Namespace
-	return c.key == "" && c.resource == p.Resource && strings.HasPrefix(p.Name, c.below) && byName && byNamespace
+	byResource := c.key == "" && c.resource == p.Resource
+	return byResource && strings.HasPrefix(p.Name, c.below) && byName && byNamespace
 }
 
 // chooses is like is, but a named namespace includes everything in it.

@@ -40,7 +40,8 @@ func withArchive(cmd *cobra.Command, streams cli.Streams, opts *cli.Options, arg
 func namesSource(opts *cli.Options, args []string) bool {
 	for _, arg := range args {
 		_, _, archived := opts.Archives.Named(arg)
-		if archived || undosource.IsLive(arg) || mayBeSnapshot(arg) && !isKnownResource(arg) {
+		isFile := mayBeSnapshot(arg) && !isKnownResource(arg)
+		if archived || undosource.IsLive(arg) || isFile {
 			return true
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // errPlainKey is returned if a command that needs a Kubernetes object gets a plain key.
 var errPlainKey = errors.New("is not a Kubernetes object")
 
-// errPlain returns the error for an argument that selects plain keys. why names what the command needs.
+// errPlain returns the error for an argument that selects plain keys. why states the command's requirement.
 func errPlain(arg, why string) error {
 	return exitcode.Usage(fmt.Errorf("%s %w, and %s", notation.EscapedName(arg), errPlainKey, why))
 }
@@ -32,7 +32,8 @@ func (c catalog) refusePlain(arg string, plain choice, why string) error {
 // suggestKeyUndo adds to err the command that finds and restores the plain keys of a choice.
 func suggestKeyUndo(err error, source string, plain choice) error {
 	key := plain.key
-	isPrefix := key == "" || plain.entry == nil && strings.HasSuffix(key, "/")
+	isDirectory := plain.entry == nil && strings.HasSuffix(key, "/")
+	isPrefix := key == "" || isDirectory
 	if first := plain.resource.Resource; key == "" && first != "" && !strings.HasPrefix(first, "(") { // ls calls the remaining keys (other)
 		key = first + "/" + plain.below
 	}

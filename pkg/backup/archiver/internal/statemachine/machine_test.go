@@ -453,6 +453,7 @@ func TestMachine(t *testing.T) {
 			{sameCluster, "recording: StopRecording, Watch 30, TakeBase 30"},
 			{Watching{}, "recording: "},
 			{Inspected{Gone: true}, "recording: "},
+			{Inspected{Emptied: true}, "recording: "},
 			{Inspected{Rival: true}, "recording: "},
 		}},
 		"Inspect after some intervals": {Machine{}, recording(

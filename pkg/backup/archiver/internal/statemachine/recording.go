@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 )
@@ -144,5 +145,8 @@ func (m *Machine) inspected(a Inspected) {
 	case a.Rival:
 		m.end.Writer = a.Writer
 		m.standBy()
+	case a.Emptied:
+		m.do(Trouble{ErrLost})
+		m.end.Taken = time.Time{} // so a new base is due
 	}
 }

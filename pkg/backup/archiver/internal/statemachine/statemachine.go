@@ -103,9 +103,10 @@ type (
 	}
 	// Inspected is the result of Inspect.
 	Inspected struct {
-		Rival  bool   // another archiver writes, and this one must stop
-		Writer string // name of that archiver; "": unknown
-		Gone   bool   // the current base or archived changes were deleted
+		Rival   bool   // another archiver writes, and this one must stop
+		Writer  string // name of that archiver; "": unknown
+		Gone    bool   // the current base or archived changes were deleted
+		Emptied bool   // one of these objects exists without its content, so it cannot be stored again
 	}
 	// Failed reports that an action has failed, or that the watch has ended.
 	Failed struct{ Err error }
