@@ -36,10 +36,17 @@ func isUnanswered(err error) bool {
 }
 
 // endpointIsDown reports whether API servers are ready, and neither their nodes nor this machine get an answer at the endpoint.
+// An answer at the address of a node does not count, because it has bypassed the endpoint.
 func (c *ControlPlane) endpointIsDown() bool {
 	ready := c.readyServers()
 	reachesIt := func(n *Node) bool { return n.Report.APIServer.Endpoint == nil }
-	return c.Kubernetes == nil && len(ready) > 0 && !slices.ContainsFunc(ready, reachesIt)
+	if len(ready) == 0 || slices.ContainsFunc(ready, reachesIt) {
+		return false
+	}
+
+	k := c.Kubernetes
+	isServer := func(n *Node) bool { return n.hasHost(hostOf(k.Server)) && n.Report.APIServer.Endpoint.URL != k.Server }
+	return k == nil || slices.ContainsFunc(ready, isServer)
 }
 
 // brokenEndpoint returns the problem of a node whose API server is ready, while the endpoint is down.

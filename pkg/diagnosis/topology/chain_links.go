@@ -388,3 +388,28 @@ func (c *ControlPlane) beginWithNetwork(d decision.Decision) decision.Decision {
 	d.Then(decision.Status)
 	return d
 }
+
+// beginWithServers puts the causes of the API servers before a decision about a member, whose repair would not end the outage.
+func (c *ControlPlane) beginWithServers(d decision.Decision) decision.Decision {
+	aboutMember := d.State == StateDegraded && c.Verdict.Serving < c.Verdict.Voters && !d.Divergent && c.full() == nil
+	if !aboutMember || !c.noAPIServer() {
+		return d
+	}
+
+	linkOf := map[*Report]string{}
+	var nodes []*Node
+	for _, f := range c.Findings {
+		if n := c.Node(f.Node); f.link != "" && c.followsLinks(n) && linkOf[n.Report] == "" {
+			linkOf[n.Report] = strings.TrimSuffix(f.link, ".")
+			nodes = append(nodes, n)
+		}
+	}
+	if len(nodes) == 0 {
+		return d
+	}
+
+	causes := onEach(nodes, func(r *Report) string { return linkOf[r] })
+	d.Reasons = slices.Concat(causes, []string{"No API server is ready."}, d.Reasons)
+	d.State = StateDown
+	return d
+}

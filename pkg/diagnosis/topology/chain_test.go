@@ -298,6 +298,34 @@ func TestCauseWithoutKubelet(t *testing.T) {
 	}
 }
 
+// A member is down, and its repair would not bring Kubernetes back.
+func TestServersPrecedeMember(t *testing.T) {
+	t.Parallel()
+	input := silent("cp1", "cp2", "cp3")
+	topologytest.Stopped(input.Answers[2].Report, 4, 900)
+	for _, a := range input.Answers {
+		a.Report.APIServer.Links = []node.Link{failsAt("https://10.0.0.9:2379", "")}
+	}
+	if v := newPlane(t, input, topology.Choice{}).Verdict; v.State != topology.StateDown || !strings.HasPrefix(v.Message, "On cp1 and cp2, the API server cannot use etcd") {
+		t.Errorf("%+v", v)
+	}
+}
+
+// The kubeconfig names an API server, and the workers use a dead load balancer.
+func TestBypassedEndpoint(t *testing.T) {
+	t.Parallel()
+	const endpoint = "https://10.0.0.100:8443"
+	for server, state := range map[string]string{"https://10.0.0.1:6443": topology.StateDegraded, endpoint: topology.StateHealthy} {
+		input := topologytest.Input("cp1")
+		input.Kubernetes.Server = server
+		input.Answers[0].Report.APIServer.Ready = new(true)
+		input.Answers[0].Report.APIServer.Endpoint = &node.Endpoint{URL: endpoint, Error: "refused"}
+		if v := newPlane(t, input, topology.Choice{}).Verdict; v.State != state {
+			t.Errorf("%s: %+v", server, v)
+		}
+	}
+}
+
 func TestExternalEtcdBeginsWithBrokenLink(t *testing.T) {
 	t.Parallel()
 	input := silent("cp1")

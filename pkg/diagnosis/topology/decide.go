@@ -29,6 +29,7 @@ func (c *ControlPlane) decide() decision.Decision {
 	d = c.preparePlan(d)
 
 	d = c.beginWithNetwork(d)
+	d = c.beginWithServers(d)
 	if !d.ComparesMembers || c.Salvage() == nil { // otherwise other members have lost the quorum
 		d = c.withSlowness(d)
 	}
