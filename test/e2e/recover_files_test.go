@@ -6,8 +6,11 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"strings"
 	"testing"
+
+	"k8s.io/client-go/util/cert"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -46,6 +49,18 @@ func TestRecoverFiles(t *testing.T) {
 		r.fixFiles(t, "- --allow-priviledged=true")
 		requireOriginal(t)
 	})
+	step(t, "syntax error, and prune", func(t *testing.T) {
+		s.node.Shell(t, "echo 'spec: [' >>"+lab.ManifestDir+"/kube-scheduler.yaml")
+		r.fixFiles(t, "write "+lab.ManifestDir+"/kube-scheduler.yaml")
+		requireOriginal(t)
+
+		prune := "kubectl etcd-restore prune " + strings.Join(r.work.SSH(), " ")
+		requireText(t, r.work.Shell(t, prune).Stdout, "removable copies")
+		r.requireKept(t, lab.ManifestDir+"/kube-scheduler.yaml")
+		r.work.Shell(t, prune+" --yes")
+		s.node.Shell(t, "! ls -d /var/lib/etcd-restore/kept-*")
+	})
+	step(t, "forged mirror pod", r.testForgedMirror)
 	step(t, "copy next to the manifest", func(t *testing.T) {
 		r.halt(t, "sed 's|--name=|--mistyped=|' "+etcd+" >"+etcd+".bak")
 		r.fixFiles(t, "move "+etcd+".bak")
@@ -55,8 +70,14 @@ func TestRecoverFiles(t *testing.T) {
 	step(t, "lost certificates and --force-new-cluster", func(t *testing.T) {
 		r.halt(t, "cd "+pki+`; rm etcd/peer.key apiserver.crt /var/lib/kubelet/pki/kubelet-client-current.pem
 			sed -i 's|^    - etcd$|&\n    - --force-new-cluster|' `+etcd)
-		requireText(t, r.fixFiles(t, "create "+pki+"/etcd/peer.crt"), "remove --force-new-cluster")
+		requireText(t, r.fixFiles(t, "create "+pki+"/etcd/peer.crt"), "remove --force-new-cluster", "missing or damaged")
 		requireOriginal(t)
+		for file, ca := range map[string]string{"etcd/peer.crt": "etcd/ca", "apiserver.crt": "ca"} {
+			issuer, _ := readCA(t, s.node, ca)
+			created, err := cert.ParseCertsPEM(s.node.Read(t, pki+"/"+file))
+			kit.Must(t, err)
+			requireEqual(t, "the beginning of "+file, issuer.NotBefore.String(), created[0].NotBefore.String())
+		}
 	})
 	step(t, "lost manifests", func(t *testing.T) {
 		r.halt(t, "rm "+server+"; echo 'spec: [' >>"+etcd)
@@ -79,9 +100,33 @@ func TestRecoverFiles(t *testing.T) {
 	})
 }
 
-// testExpired lets all certificates expire while the control plane runs. The kubelet's is in its kubeconfig, as on old clusters.
+// testForgedMirror changes the image of a mirror pod through the API. recover must not write it into the lost manifest.
+func (r *reader) testForgedMirror(t *testing.T) {
+	const file = lab.ManifestDir + "/kube-controller-manager.yaml"
+	pod := "pod/kube-controller-manager-" + r.node.Name
+	r.kubectl(t, "-n", "kube-system", "wait", "--timeout=2m", "--for=create", "--for=condition=Ready", pod)
+	r.kubectl(t, "-n", "kube-system", "set", "image", pod, "*=foreign.example/kube-controller-manager:v1.37.0")
+	r.node.Shell(t, "mv "+file+" /run/lost")
+
+	r.awaitDiagnosis(t, "confirms the image")
+	requireCode(t, refused, r.work.Run(t, "bash", "-c", r.recoverCommand()+" --yes --accept restart,reconfigure"))
+	r.node.Shell(t, "test ! -e "+file)
+
+	r.node.Shell(t, "mv /run/lost /root/kube-controller-manager.yaml")
+	r.fixFiles(t, "from the copy /root/kube-controller-manager.yaml")
+	r.node.Shell(t, "rm /root/kube-controller-manager.yaml")
+}
+
+// testExpired lets all certificates expire while the control plane runs, also the workstation's. The kubelet's is in its
+// kubeconfig, as on old clusters.
 func (r *reader) testExpired(t *testing.T) {
 	n := r.node
+	own := r.work.Path(".kube/config")
+	valid, err := os.ReadFile(own)
+	kit.Must(t, err)
+	kit.Must(t, os.WriteFile(own, agedConfig(t, n, valid), 0o600))
+	defer func() { kit.Must(t, os.WriteFile(own, valid, 0o600)) }()
+
 	age(t, n)
 	n.Shell(t, `mkdir -p /root/.kube; cp /etc/kubernetes/admin.conf /root/.kube/config
 		cd /var/lib/kubelet/pki
@@ -94,7 +139,7 @@ func (r *reader) testExpired(t *testing.T) {
 	requireCode(t, refused, r.work.Run(t, "bash", "-c", r.recoverCommand()+" --yes"))
 	requireEqual(t, "the certificate after --yes alone", string(old), string(n.Read(t, pki+"/apiserver.crt")))
 
-	r.fixFiles(t, "/root/.kube/config")
+	requireText(t, r.fixFiles(t, "/root/.kube/config"), "kubeconfig")
 	n.Must(t, "kubectl", "--kubeconfig", "/root/.kube/config", "get", "nodes")
 	n.Shell(t, "! kubeadm certs check-expiration | grep -i invalid")
 	requireText(t, string(n.Read(t, "/etc/kubernetes/kubelet.conf")), "client-certificate: /var/lib/kubelet/pki/kubelet-client-current.pem")

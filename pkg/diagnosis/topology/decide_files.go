@@ -4,7 +4,9 @@ import (
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 )
 
 // withRepair returns a problem with the actions of recover in place of its steps, if the reports of all nodes permit them.
@@ -25,18 +27,27 @@ func (c *ControlPlane) withRepair(n *Node, p problem) problem {
 func (c *ControlPlane) repairFiles(d decision.Decision) decision.Decision {
 	forUser := d.Goal == decision.ByHand || d.Goal == decision.ToWait
 	comesFirst := d.Has(decision.StopEtcd, decision.MoveAside, decision.SetDataDir, decision.ChangeAddress, decision.RenewCertificates)
-	if !forUser || comesFirst || d.Divergent || d.State != StateDown && d.State != StateDegraded {
+	isBroken := d.State == StateDown || d.State == StateDegraded
+	if !forUser || comesFirst || d.Divergent || !isBroken {
 		return d
 	}
 
 	var a advice
+	var causes []string
 	if c.quorate() {
 		a = c.renewals()
 	}
-	for _, n := range c.reporting(func(r *Report) bool { return len(r.Repairs.Signable)+len(r.Repairs.Edited) > 0 }) {
-		if !c.IsOutsider(n) && !d.HasOn(n.Name, decision.SetFlag) {
-			a.Append(n.repairs())
+	for _, n := range c.reporting(func(*Report) bool { return true }) {
+		if c.IsOutsider(n) || d.HasOn(n.Name, decision.SetFlag) {
+			continue
 		}
+		created := n.createCertificates()
+		causes = append(causes, created.Reasons...)
+		a.Append(withoutReasons(created))
+		if !d.HasOn(n.Name, decision.RestoreManifest) {
+			a.Append(n.rewriteMalformed())
+		}
+		a.Append(n.revertEdits())
 	}
 	if len(a.Actions) == 0 {
 		return d
@@ -44,22 +55,50 @@ func (c *ControlPlane) repairFiles(d decision.Decision) decision.Decision {
 
 	d.Goal = decision.ByHand
 	d.Actions = append(a.Actions, d.Actions...)
-	d.Say(a.Reasons...)
+	d.Reasons = slices.Concat(causes, d.Reasons, a.Reasons)
 	return d
 }
 
-// repairs returns the advice for the lost certificates of a node, and for its manifests that fail since an edit.
-func (n *Node) repairs() (a advice) {
-	r := n.Report
-	for _, k := range r.lostCertificates() {
+// createCertificates returns the advice for the lost certificates of a node.
+func (n *Node) createCertificates() (a advice) {
+	var lost []string
+	for _, k := range n.Report.lostCertificates() {
 		a.Add(decision.CreateCertificate, n.Name, k.Name)
+		lost = append(lost, k.Name)
 	}
-	if len(a.Actions) > 0 && !r.Bare() {
-		a.On(decision.RestartKubelet, n.Name) // it reads its own certificate, and ends the back-off of the pods
+	if len(lost) == 0 {
+		return a
 	}
 
-	for _, name := range r.Repairs.Edited {
-		if name != nodesetup.EtcdComponent || r.CheckStart() == nil {
+	if !n.Report.Bare() {
+		a.On(decision.RestartKubelet, n.Name) // it reads its own certificate, and ends the back-off of the pods
+	}
+	a.Sayf("On %s, %s missing or damaged: %s.", n.Name, plural(len(lost), "a certificate is", "certificates are"), notation.List(lost))
+	return a
+}
+
+// rewriteMalformed returns the advice for the manifests of the API server and the controllers that cannot be parsed.
+func (n *Node) rewriteMalformed() (a advice) {
+	for _, name := range nodesetup.ClientComponents() {
+		k := n.Report.component(name)
+		if n.Report.isMalformed(name) && k.File == "" && k.Unit == "" {
+			a.Add(decision.RestoreManifest, n.Name, name)
+		}
+	}
+	return a
+}
+
+// isMalformed reports whether the file with kubeadm's name for a component is not a pod.
+func (r *Report) isMalformed(component string) bool {
+	return slices.ContainsFunc(r.Manifests.Stray, func(f Stray) bool {
+		return f.File == component+".yaml" && f.Problem == string(staticpod.ProblemMalformed)
+	})
+}
+
+// revertEdits returns the advice for the manifests of a node that fail since an edit.
+func (n *Node) revertEdits() (a advice) {
+	for _, name := range n.Report.Repairs.Edited {
+		if name != nodesetup.EtcdComponent || n.Report.CheckStart() == nil {
 			a.Add(decision.RevertManifest, n.Name, name)
 			a.Sayf("On %s, %s was last ready with another image or other flags than its manifest has.", n.Name, name)
 		}

@@ -76,6 +76,22 @@ func TestFileActions(t *testing.T) {
 	}
 }
 
+// A syntax error in the manifest of the API server is repaired while etcd serves.
+func TestMalformedManifestIsRewritten(t *testing.T) {
+	t.Parallel()
+	input := topologytest.Situation(t, 1, "no API")
+	r := input.Answers[0].Report
+	r.APIServer.Ready = new(false)
+	r.Manifests.Stray = []topology.Stray{{File: "kube-apiserver.yaml", Problem: "malformed", Detail: "not YAML"}}
+	r.Manifests.Components = slices.DeleteFunc(r.Manifests.Components, func(c topology.Component) bool { return c.Name == "kube-apiserver" })
+	r.Manifests.Components = append(r.Manifests.Components, topology.Component{Name: "kube-apiserver", Error: "not YAML"})
+
+	all := newPlane(t, input, topology.Choice{}).Decision().Actions
+	if want := (decision.Action{Kind: decision.RestoreManifest, Node: "cp1", Arg: "kube-apiserver"}); len(all) == 0 || all[0] != want {
+		t.Errorf("the actions are %v", all)
+	}
+}
+
 var fileActions = []decision.Kind{
 	decision.RenewCertificates, decision.CreateCertificate, decision.RestoreManifest, decision.RevertManifest, decision.MoveStray,
 	decision.SetFlag, decision.SetDataDir, decision.ChangeAddress, decision.PublishDataDir, decision.PublishAddress,

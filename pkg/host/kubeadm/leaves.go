@@ -90,20 +90,28 @@ func firstCertificate(text []byte) *x509.Certificate {
 
 func keyOfCA(ca string) string { return strings.TrimSuffix(ca, ".crt") + ".key" }
 
-// CheckSigner returns an error unless a CA is valid at a time, and has its key on the node. If old is not nil, this CA must have
-// signed it: otherwise a new certificate would replace one from another tool.
-func (n Node) CheckSigner(ca string, old *x509.Certificate, at time.Time) error {
+// signer reads a CA certificate and its key.
+func (n Node) signer(ca string) (pair tls.Certificate, err error) {
 	cert, err := n.ReadFile(ca)
 	if err != nil {
-		return err
+		return pair, err
 	}
 	key, err := n.ReadFile(keyOfCA(ca))
 	if err != nil {
-		return hint.New(fmt.Errorf("the key of the CA: %w", err), "copy it from the host that has it, and remove it afterwards")
+		return pair, hint.New(fmt.Errorf("the key of the CA: %w", err), "copy it from the host that has it, and remove it afterwards")
 	}
-	pair, err := tls.X509KeyPair(cert, key)
+	if pair, err = tls.X509KeyPair(cert, key); err != nil {
+		return pair, fmt.Errorf("%w: %s with its key: %w", ErrCertificate, ca, err)
+	}
+	return pair, nil
+}
+
+// CheckSigner returns an error unless a CA is valid at a time, and has its key on the node. If old is not nil, this CA must have
+// signed it: otherwise a new certificate would replace one from another tool.
+func (n Node) CheckSigner(ca string, old *x509.Certificate, at time.Time) error {
+	pair, err := n.signer(ca)
 	if err != nil {
-		return fmt.Errorf("%w: %s with its key: %w", ErrCertificate, ca, err)
+		return err
 	}
 
 	if !(Leaf{Certificate: pair.Leaf}).IsValid(at) {

@@ -90,7 +90,8 @@ func (f *Facts) LastWorking(component string, mirror *kubeadm.Mirror) (last stat
 	}
 
 	last = *now
-	last.Image, last.Command, last.Args = mirror.Image, mirror.Words, nil
+	last.Image = mirror.Image
+	last.Command, last.Args = mirror.Words, nil
 	if flags, err := now.ProgramFlags(component); err == nil { // otherwise the mistake hides the flags
 		for _, name := range decidedElsewhere {
 			if flag, _ := flags.Get(name); flag.Value != "" || name == "force-new-cluster" {
@@ -100,7 +101,8 @@ func (f *Facts) LastWorking(component string, mirror *kubeadm.Mirror) (last stat
 	}
 	last.Env = now.Env
 
-	was, is := notation.MinorVersion(notation.VersionOfImage(last.Image)), notation.MinorVersion(notation.VersionOfImage(now.Image))
+	was := notation.MinorVersion(notation.VersionOfImage(last.Image))
+	is := notation.MinorVersion(notation.VersionOfImage(now.Image))
 	upgraded := component != nodesetup.EtcdComponent && notation.IsMinorBefore(was, is) && !slices.Contains(f.Runtime.Missing, now.Image)
 	same := last.Image == now.Image && slices.Equal(slices.Sorted(slices.Values(last.Words())), slices.Sorted(slices.Values(now.Words())))
 	foreign := ForeignAddress(last, component)

@@ -64,7 +64,7 @@ func ChangeAddress(ctx context.Context, n Node, address string) (*Change, error)
 	users := n.userEdits(m.changes, func(text []byte) ([]byte, error) { return m.apply(text), nil })
 	pods := map[string]staticpod.File{}
 	var manifests []staticpod.File
-	for _, component := range nodesetup.Components() { // etcd's is the last one
+	for _, component := range nodesetup.Components() { // etcd comes last
 		if file, isUnit, err := n.Component(component); err == nil && !isUnit {
 			pods[component] = file
 			if m.changes(file.Manifest.Bytes()) {
@@ -90,7 +90,7 @@ func ChangeAddress(ctx context.Context, n Node, address string) (*Change, error)
 
 	change.Do = func(ctx context.Context, keep string) error {
 		for _, r := range requests {
-			if err := create(ctx, tool, keep, r); err != nil {
+			if err := n.create(ctx, tool, keep, r); err != nil {
 				return err
 			}
 		}

@@ -21,7 +21,7 @@ type Node struct {
 	Host kubeadm.Node
 }
 
-// Change is what an action would do.
+// Change describes an action, and can carry it out.
 type Change struct {
 	Does  string    // in the imperative, without a period
 	State string    // the problem, as it continues with "since TIME"; "" if Since is zero

@@ -14,7 +14,7 @@ import (
 )
 
 // CreateCertificate creates a certificate of kubeadm or of the kubelet that is missing, does not match its key, or lacks the
-// address in etcd's flags.
+// address in etcd's flags. Unlike a renewal, it needs no second clock, because of kubeadm.Node.Widen.
 func CreateCertificate(ctx context.Context, n Node, name string) (*Change, error) {
 	if !slices.Contains(n.Repairs.Signable, name) {
 		return nil, refuse("the certificate %q is intact, or the node has no valid CA with its key for it", name)
@@ -27,7 +27,7 @@ func CreateCertificate(ctx context.Context, n Node, name string) (*Change, error
 	old := n.Host.Leaf(name)
 	if at := slices.IndexFunc(n.Certificates, func(c node.Certificate) bool { return c.Name == name }); at >= 0 && name == kubeadm.KubeletClientName {
 		leaf := kubeadm.Leaf{Files: n.Certificates[at].Files, Certificate: old}
-		do := func(ctx context.Context, keep string) error { return n.renewKubelet(ctx, tool, keep, leaf) }
+		do := func(ctx context.Context, keep string) error { return n.createKubelet(ctx, tool, keep, leaf) }
 		return &Change{Does: "create the kubelet's certificate for the Node " + n.NodeName() + " with kubeadm", Do: do}, nil
 	}
 
@@ -39,7 +39,7 @@ func CreateCertificate(ctx context.Context, n Node, name string) (*Change, error
 	if len(request.Hosts) > 0 {
 		change.Lines = []string{"for " + strings.Join(request.Hosts, ", ")}
 	}
-	change.Do = func(ctx context.Context, keep string) error { return create(ctx, tool, keep, request) }
+	change.Do = func(ctx context.Context, keep string) error { return n.create(ctx, tool, keep, request) }
 	return change, nil
 }
 
@@ -86,11 +86,15 @@ func (n Node) serverFlag(name string) string {
 }
 
 // create replaces a certificate and its key. The key comes first, so that the old certificate remains after an interruption.
-func create(ctx context.Context, tool *kubeadm.Tool, keep string, r kubeadm.Request) error {
+func (n Node) create(ctx context.Context, tool *kubeadm.Tool, keep string, r kubeadm.Request) error {
 	cert, key, err := tool.Create(ctx, r)
 	if err != nil {
 		return err
 	}
+	if cert, err = n.Host.Widen(cert, r.CA); err != nil {
+		return err
+	}
+
 	if err := keepFiles(keep, r.Cert, r.Key); err != nil {
 		return err
 	}
@@ -98,4 +102,16 @@ func create(ctx context.Context, tool *kubeadm.Tool, keep string, r kubeadm.Requ
 		return err
 	}
 	return overwrite(r.Cert, cert, 0o644)
+}
+
+// createKubelet replaces the kubelet's certificate and its key.
+func (n Node) createKubelet(ctx context.Context, tool *kubeadm.Tool, keep string, old kubeadm.Leaf) error {
+	pair, err := tool.KubeletClient(ctx, old.Certificate)
+	if err != nil {
+		return err
+	}
+	if pair, err = n.Host.Widen(pair, old.CA); err != nil {
+		return err
+	}
+	return n.storeKubelet(keep, old, pair)
 }

@@ -121,7 +121,7 @@ func (n Node) repointPod(ctx context.Context) (*Change, error) {
 	return change, nil
 }
 
-// chooseDir returns the one of two directories that etcd should use.
+// chooseDir returns the directory that etcd should use.
 func (n Node) chooseDir(ctx context.Context, ofFlag, ofVolume string) (string, error) {
 	var usable []evidence.Source
 	for _, dir := range slices.Compact([]string{ofFlag, ofVolume}) {
@@ -136,8 +136,8 @@ func (n Node) chooseDir(ctx context.Context, ofFlag, ofVolume string) (string, e
 	return chooseData(usable)
 }
 
-// chooseData returns the name of the only one of one or two directories. Of two, it returns the one that was restored and has never
-// served, because the user has begun to switch to it. It refuses if the old data has other members, which may still serve (I6).
+// chooseData chooses among one or two directories. It prefers a restored directory that has never served, because the user has
+// begun to switch to it. It refuses if the old data has other members, which may still serve (I6).
 func chooseData(usable []evidence.Source) (string, error) {
 	if len(usable) == 1 {
 		return usable[0].Name, nil

@@ -44,7 +44,7 @@ func SetFlag(ctx context.Context, n Node, arg string) (*Change, error) {
 	}
 	values[flag.Name] = flag.Value
 
-	change.Lines = append(change.Lines, "kubeadm-config gets these URLs if it has others; set them in your installer's settings, too")
+	change.Lines = append(change.Lines, "old URLs in kubeadm-config are replaced; correct your installer's settings, too")
 	edit := change.Do
 	change.Do = func(ctx context.Context, keep string) error {
 		if err := edit(ctx, keep); err != nil || n.lacksOtherEtcd(flag.Name) { // the action for the other flag publishes both
@@ -79,14 +79,15 @@ func checkFlag(f decision.Flag) error {
 	}
 
 	valid := len(urls) > 0 && !strings.ContainsFunc(f.Value, func(r rune) bool { return r <= ' ' || strings.ContainsRune(`"'\$%`, r) })
-	for _, raw := range urls {
-		u, err := url.Parse(raw)
-		valid = valid && err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http")
-	}
-	if !valid {
+	if !valid || slices.ContainsFunc(urls, isNotHTTP) {
 		return refuse("it does not set %q", f.Arg())
 	}
 	return nil
+}
+
+func isNotHTTP(raw string) bool {
+	u, err := url.Parse(raw)
+	return err != nil || u.Host == "" || !slices.Contains([]string{"http", "https"}, u.Scheme)
 }
 
 func (n Node) setInPod(file staticpod.File, flag decision.Flag) (*Change, error) {
@@ -106,8 +107,8 @@ func (n Node) setInPod(file staticpod.File, flag decision.Flag) (*Change, error)
 	return n.editPod(flag.Component, file, edited, does)
 }
 
-// publishFlags changes flags in kubeadm-config, from which an upgrade would write the old values again. An API server that
-// does not become ready is no error here, because the next diagnosis shows its cause.
+// publishFlags changes flags in kubeadm-config, from which an upgrade would write the old values again. It does not fail if
+// the API server stays unready, because the next diagnosis shows its cause.
 func (n Node) publishFlags(ctx context.Context, keep string, values map[string]string) error {
 	access, err := n.access()
 	if err != nil || access.Check() != nil { // without admin.conf, kubeadm has not set up the node

@@ -20,10 +20,11 @@ import (
 // candidate is a manifest that can replace a missing one.
 type candidate struct {
 	*staticpod.Manifest
-	source string // such as "from /root/etcd.yaml"
+	source  string   // such as "from /root/etcd.yaml"
+	dropped []string // flags of the mirror pod that nothing confirms
 }
 
-// RestoreManifest gives a component a manifest again, if it has none, or one that cannot be parsed.
+// RestoreManifest writes a component's manifest if it is missing or cannot be parsed.
 func RestoreManifest(ctx context.Context, n Node, component string) (*Change, error) {
 	if !slices.Contains(nodesetup.Components(), component) {
 		return nil, refuse("%q is not a component of the control plane", component)
@@ -36,7 +37,7 @@ func RestoreManifest(ctx context.Context, n Node, component string) (*Change, er
 	}
 
 	file := staticpod.File{Name: component + ".yaml", Path: filepath.Join(n.Manifests.Path, component+".yaml")}
-	if n.Manifests.Folder != nil && slices.ContainsFunc(n.Manifests.Folder.Files, func(f staticpod.File) bool { return f.Name == file.Name && f.Manifest != nil }) {
+	if n.Manifests.Folder != nil && n.file(file.Name).Manifest != nil {
 		return nil, refuse("%s contains another pod", file.Path)
 	}
 
@@ -55,8 +56,12 @@ func RestoreManifest(ctx context.Context, n Node, component string) (*Change, er
 	for _, v := range found.Pod.Volumes {
 		change.Lines = append(change.Lines, "volume "+v.HostPath)
 	}
+	for _, word := range found.dropped {
+		change.Lines = append(change.Lines, "without "+word+", which only the mirror pod has")
+	}
 	if info, err := os.Stat(n.Manifests.Path); err == nil { // the last change of the directory is the latest possible time
-		change.State, change.Since = "without a manifest at least", info.ModTime()
+		change.State = "without a manifest at least"
+		change.Since = info.ModTime()
 	}
 
 	change.Do = func(ctx context.Context, keep string) error {
@@ -88,43 +93,45 @@ func flagWords(c staticpod.Container) []string {
 //  3. The copy that was moved or changed last.
 //  4. A new manifest from kubeadm-config. That has no version of etcd, so it is only for the other components.
 func (n Node) findManifest(ctx context.Context, component string) (candidate, error) {
-	mirror := n.Mirror(ctx, n.Host, component)
+	files := n.copies(ctx, component)
+	mirror, dropped, unusable := n.checkedMirror(ctx, component, files)
+
 	var copies []candidate
 	var reasons []string
-	for _, c := range n.copies(ctx, component) {
+	for _, c := range files {
 		fitted, err := n.fit(ctx, c.Manifest, component, mirror)
 		if err != nil {
 			reasons = append(reasons, fmt.Sprintf("%s: %v", c.Path, err))
 			continue
 		}
 
-		found := candidate{fitted, "from the copy " + c.Path}
+		found := candidate{Manifest: fitted, source: "from the copy " + c.Path}
 		if matches(c.Manifest, component, mirror) {
+			found.dropped = dropped
 			return found, nil
 		}
 		copies = append(copies, found)
 	}
-	if len(reasons)+len(copies) == 0 {
+	if len(files) == 0 {
 		reasons = append(reasons, "the node has no copy that only root can write")
 	}
 
 	if mirror != nil {
 		m, err := n.fromMirror(ctx, component, mirror)
 		if err == nil {
-			return candidate{m, "with the image and the flags of its mirror pod"}, nil
+			return candidate{m, "with the image and the flags of its mirror pod", dropped}, nil
 		}
-		reasons = append(reasons, fmt.Sprintf("its mirror pod: %v", err))
-	} else {
-		reasons = append(reasons, "the data has no readable mirror pod")
+		unusable = err
 	}
+	reasons = append(reasons, fmt.Sprintf("its mirror pod: %v", unusable))
 	if len(copies) > 0 {
 		return copies[0], nil
 	}
 
-	if mirror == nil && component != nodesetup.EtcdComponent {
+	if errors.Is(unusable, errNoMirror) && component != nodesetup.EtcdComponent {
 		m, err := n.fromConfig(ctx, component)
 		if err == nil {
-			return candidate{m, "from kubeadm-config, without later edits"}, nil
+			return candidate{Manifest: m, source: "from kubeadm-config, without later edits"}, nil
 		}
 		reasons = append(reasons, err.Error())
 	}

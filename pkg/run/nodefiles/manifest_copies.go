@@ -19,7 +19,7 @@ const (
 	maxEntries = 100_000
 )
 
-// copies returns the manifests of a component outside the kubelet's view, the one that was moved or changed last first.
+// copies returns the manifests of a component that the kubelet does not run, newest first. A move counts as a change.
 func (n Node) copies(ctx context.Context, component string) (all []staticpod.File) {
 	keyword := strings.TrimSuffix(strings.TrimPrefix(component, "kube-"), "-manager")
 	parked := n.Host.Path(nodesetup.ParkedDir(n.Setup.Manifests)) // belongs to runs
@@ -28,7 +28,7 @@ func (n Node) copies(ctx context.Context, component string) (all []staticpod.Fil
 	for _, place := range append(n.Setup.ManifestDirs(), "/opt", "/backup", "/var/backups") {
 		root := n.Host.Path(place)
 		entries := 0
-		_ = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error { // what cannot be read has no copy
+		_ = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error { // unreadable directories are skipped
 			entries++
 			switch {
 			case entries > maxEntries || ctx.Err() != nil:

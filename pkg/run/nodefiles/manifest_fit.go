@@ -53,7 +53,8 @@ func (n Node) checkVersion(ctx context.Context, image string, mirror *kubeadm.Mi
 		current = kubeadm.Version(n.StoredConfig(ctx, n.Host))
 	}
 
-	want, have := notation.MinorVersion(notation.ParseVersion(current)), notation.MinorVersion(notation.VersionOfImage(image))
+	want := notation.MinorVersion(notation.ParseVersion(current))
+	have := notation.MinorVersion(notation.VersionOfImage(image))
 	if want != "" && have != "" && want != have {
 		return fmt.Errorf("it has Kubernetes %s, and the cluster has %s", have, want)
 	}
@@ -78,7 +79,8 @@ func (n Node) checkEtcd(ctx context.Context, e node.Etcd, mirror *kubeadm.Mirror
 		return err
 	}
 
-	have, want := notation.MinorVersion(e.Version), node.VersionOfData(ctx, n.Host.Path(dir))
+	have := notation.MinorVersion(e.Version)
+	want := node.VersionOfData(ctx, n.Host.Path(dir))
 	hasRun := mirror != nil && mirror.Ready && mirror.Image == e.Container.Image
 	switch {
 	case have != "" && want != "" && have != want:
@@ -99,7 +101,7 @@ func (n Node) currentData(dir string) (evidence.Source, error) {
 		return d.Source, nil
 	}
 
-	for _, f := range d.Found { // a copy of the directory can be the one that was written last
+	for _, f := range d.Found { // a backup copy of the directory can have newer file times
 		sameMember := f.Source.ClusterID == d.Source.ClusterID && f.Source.MemberID == d.Source.MemberID
 		sameState := f.Source.ConsistentIndex >= d.Source.ConsistentIndex && f.Source.Proven >= d.Source.Proven
 		if f.Path == dir && !f.Replaced && sameMember && sameState {

@@ -42,7 +42,8 @@ func (n Node) fromMirror(ctx context.Context, component string, mirror *kubeadm.
 		if n.Data.Guessed && value("data-dir") != n.Data.Dir.Path {
 			return nil, fmt.Errorf("it names %s, and the data that was written last is in %s", value("data-dir"), n.Data.Dir.Path)
 		}
-		want.Address, want.DataDir = hostOf(value("initial-advertise-peer-urls")), n.Data.Dir.Path
+		want.Address = hostOf(value("initial-advertise-peer-urls"))
+		want.DataDir = n.Data.Dir.Path
 		c = c.WithFlag("data-dir", want.DataDir)
 	case nodesetup.APIServerComponent:
 		want.Port = value("secure-port")
@@ -115,7 +116,9 @@ func hostOf(urls string) string {
 // adaptProbes keeps the kubelet from ending an etcd that does not answer the probes of the node's kubeadm.
 func adaptProbes(etcd *corev1.Container, hasMetricsPort bool) {
 	if !hasMetricsPort {
-		etcd.LivenessProbe, etcd.ReadinessProbe, etcd.StartupProbe = nil, nil, nil
+		etcd.LivenessProbe = nil
+		etcd.ReadinessProbe = nil
+		etcd.StartupProbe = nil
 		return
 	}
 

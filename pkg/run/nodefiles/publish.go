@@ -86,7 +86,9 @@ func (m move) publish(ctx context.Context, c *apiserver.Client, keep string) err
 		name := object[1]
 		err := editConfigMap(ctx, c, keep, object[0], name, func(_ string, value []byte) ([]byte, error) {
 			value = m.apply(value)
-			restart = restart || name == proxy && (move{m.to, m.from}).changes(value) // also if an interrupted attempt has changed it
+			if name == proxy && (move{m.to, m.from}).changes(value) { // also if an interrupted attempt has changed it
+				restart = true
+			}
 			return value, nil
 		})
 		if err != nil {

@@ -110,14 +110,17 @@ func (n Node) renew(ctx context.Context, tool *kubeadm.Tool, keep string, due []
 	return nil
 }
 
-// renewKubelet stores a new certificate as the kubelet would, and makes its kubeconfig name the link to it. From then on, the
-// kubelet renews it by itself.
 func (n Node) renewKubelet(ctx context.Context, tool *kubeadm.Tool, keep string, old kubeadm.Leaf) error {
 	pair, err := tool.KubeletClient(ctx, old.Certificate)
 	if err != nil {
 		return err
 	}
+	return n.storeKubelet(keep, old, pair)
+}
 
+// storeKubelet stores a certificate and its key as the kubelet would, and sets the link to that file in its kubeconfig. From then
+// on, the kubelet renews the certificate by itself.
+func (n Node) storeKubelet(keep string, old kubeadm.Leaf, pair []byte) error {
 	var files durable.FS
 	link := n.Host.KubeletClient()
 	dir := filepath.Dir(link)
@@ -156,11 +159,14 @@ func (n Node) adminCopies(isDue func(*x509.Certificate) bool, due []kubeadm.Leaf
 	isAdmin := func(l kubeadm.Leaf) bool { return l.Name == "admin.conf" }
 	leaves := n.Host.Leaves()
 	at := slices.IndexFunc(leaves, isAdmin)
-	if at < 0 || isDue(leaves[at].Certificate) && !slices.ContainsFunc(due, isAdmin) {
+	if at < 0 {
+		return nil
+	}
+	admin := leaves[at]
+	if isDue(admin.Certificate) && !slices.ContainsFunc(due, isAdmin) {
 		return nil
 	}
 
-	admin := leaves[at]
 	isOld := func(c *x509.Certificate) bool {
 		return isDue(c) && c.Subject.CommonName == admin.Subject.CommonName && n.Host.CheckSigner(admin.CA, c, n.Time) == nil
 	}

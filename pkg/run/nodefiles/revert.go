@@ -5,33 +5,43 @@ import (
 	"fmt"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 )
 
 // RevertManifest gives a component the image and the flags with which its pod was last ready.
 func RevertManifest(ctx context.Context, n Node, component string) (*Change, error) {
+	known := n.trustedFor(component, n.StoredConfig(ctx, n.Host), n.copies(ctx, component))
+	return n.revertTo(ctx, known, n.Mirror(ctx, n.Host, component))
+}
+
+func (n Node) revertTo(ctx context.Context, known *trusted, mirror *kubeadm.Mirror) (*Change, error) {
+	component := known.component
 	file, isUnit, err := n.Component(component)
 	if err != nil {
 		return nil, err
 	}
-	mirror := n.Mirror(ctx, n.Host, component)
 	last, differs := n.LastWorking(component, mirror)
 	if isUnit || !differs {
 		return nil, refuse("the data shows no other settings with which %s has worked", component)
 	}
 
-	if component == nodesetup.EtcdComponent { // the mirror pod may be from a start with this flag
+	isEtcd := component == nodesetup.EtcdComponent
+	if isEtcd { // the mirror pod may be from a start with this flag
 		last = last.WithFlag("force-new-cluster", "")
 	}
 	edited, err := file.Manifest.WithContainer(last)
 	if err != nil {
 		return nil, err
 	}
-	if component == nodesetup.EtcdComponent {
-		if err := n.checkEtcd(ctx, node.EtcdOf(staticpod.File{Manifest: edited}), mirror); err != nil {
-			return nil, fmt.Errorf("%w: the mirror pod of etcd: %w", ErrRefused, err)
-		}
+
+	err = known.check(last)
+	if err == nil && isEtcd {
+		err = n.checkEtcd(ctx, node.EtcdOf(staticpod.File{Manifest: edited}), mirror)
 	}
-	return n.editPod(component, file, edited, "give "+file.Path+" the image and the flags with which its pod was last ready")
+	if err != nil {
+		return nil, fmt.Errorf("%w: the mirror pod of %s: %w", ErrRefused, component, err)
+	}
+	return n.editPod(component, file, edited, "revert the image and the flags in "+file.Path)
 }

@@ -14,7 +14,8 @@ func MarkControlPlane(_ context.Context, n Node, arg string) (*Change, error) {
 		return nil, err
 	}
 
-	name, taint := n.NodeName(), arg == decision.WithTaint
+	name := n.NodeName()
+	taint := arg == decision.WithTaint
 	does := "give the Node " + name + " the control-plane label"
 	if taint {
 		does += " and taint"

@@ -16,14 +16,14 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 )
 
-// MoveStray moves a file out of the manifest directory: one that is not a pod, or a second manifest of a component next to the one
-// with kubeadm's name.
+// MoveStray moves a file out of the manifest directory if it is not a pod, or if the file with kubeadm's name has the same pod.
 func MoveStray(ctx context.Context, n Node, name string) (*Change, error) {
 	at := slices.IndexFunc(n.Manifests.Findings, func(f staticpod.Finding) bool { return f.File == name && f.IsMovable() })
 	if at < 0 {
 		return nil, refuse("%q is not a stray file in %s", name, n.Manifests.Path)
 	}
-	stray, kept := n.file(name), n.file(n.Manifests.Findings[at].Other)
+	stray := n.file(name)
+	kept := n.file(n.Manifests.Findings[at].Other)
 
 	remove := func(keep string) error {
 		if err := keepFiles(keep, stray.Path); err != nil {
@@ -113,7 +113,8 @@ func (n Node) dataOf(ctx context.Context, e node.Etcd) (evidence.Source, error) 
 		return data, err
 	}
 
-	have, want := notation.MinorVersion(e.Version), node.VersionOfData(ctx, n.Host.Path(data.Name))
+	have := notation.MinorVersion(e.Version)
+	want := node.VersionOfData(ctx, n.Host.Path(data.Name))
 	if have != "" && want != "" && have != want {
 		return data, fmt.Errorf("it has etcd %s, and the data is from etcd %s", have, want)
 	}

@@ -23,8 +23,8 @@ type userEdit struct {
 
 func (u userEdit) path() string { return filepath.Join(u.home, userConfig) }
 
-// userEdits returns an edit for each kubeconfig that needs it. Only root and the user who has logged in count: for any other
-// user, the expiry of a certificate may be the intended end of access.
+// userEdits returns an edit for each kubeconfig that needs it. It only considers root and the login user, because the expiry
+// of another user's certificate may be the intended end of access.
 func (n Node) userEdits(needs func([]byte) bool, edit func([]byte) ([]byte, error)) (all []userEdit) {
 	login, _ := bounded.ReadFile("/proc/self/loginuid", bounded.File) // sudo does not change it; it names no user without a login
 	for _, id := range []string{"0", strings.TrimSpace(string(login))} {

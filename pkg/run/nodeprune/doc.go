@@ -1,7 +1,8 @@
 // Package nodeprune removes what old runs have left on a node: data directories that restores
-// and rejoins have replaced, snapshots of them, keys, and the runs themselves.
+// and rejoins have replaced, snapshots of them, keys, and the runs themselves. It also removes the copies
+// of files that recover has changed.
 //
-// Find lists them and removes nothing, so that the user can decide first (I3). It only knows directories from
+// Find lists them and removes nothing, so that the user can decide first (I3). It only knows data directories from
 // the plans of finished runs. These stay, and Find gives the reason:
 //
 //   - the directories that etcd uses, and their parent directories;
@@ -31,13 +32,14 @@ const (
 	Snapshot Kind = "snapshot" // a snapshot of old data
 	Run      Kind = "run"      // a run's plan, journal and original manifests
 	Keys     Kind = "keys"     // private keys of the cluster's CAs, which older versions left in the run of a rebuild
+	Copies   Kind = "copies"   // the files that an action of recover has replaced, which can include private keys
 	other    Kind = "other"    // a file or directory of another program in old data; it always stays
 )
 
 // Item is a file or directory that a run has left.
 type Item struct {
 	Kind Kind   `json:"kind"`
-	Run  string `json:"run"` // name of the run
+	Run  string `json:"run"` // name of the run; empty for the kind copies
 	Path string `json:"path"`
 	Size int64  `json:"size"`           // of all files, in bytes
 	Keep string `json:"keep,omitempty"` // why it cannot be removed; "": it can

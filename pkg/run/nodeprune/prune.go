@@ -58,6 +58,12 @@ func Find(r Request) ([]Item, error) {
 		}
 	}
 
+	if len(r.Names) == 0 { // copies belong to no run
+		if err := f.findCopies(); err != nil {
+			return nil, err
+		}
+	}
+
 	if f.err != nil {
 		return nil, fmt.Errorf("look for old data: %w", f.err)
 	}
@@ -457,7 +463,7 @@ func removeData(files durable.FS, item Item) error {
 	return item.layout().Remove(files, dir)
 }
 
-// removeAll removes a run, a snapshot or keys with all their content. Unlike a data directory, these contain no files of
+// removeAll removes a run, a snapshot, keys or copies with all their content. Unlike a data directory, these contain no files of
 // other programs. It renames the item first, so that an interruption leaves nothing incomplete under the original name.
 func removeAll(files durable.FS, item Item) error {
 	if strings.HasSuffix(item.Path, removed) { // an interrupted removal has already renamed it

@@ -61,11 +61,22 @@ func (a *Authority) issue(t T, from, to time.Time, usage []x509.ExtKeyUsage, hos
 		}
 	}
 	private := newKey(t)
-	der, err := x509.MarshalPKCS8PrivateKey(private)
+	return sign(t, template, a.cert, private, a.key), encodeKey(t, private)
+}
+
+// KeyPEM returns the private key of the CA.
+func (a *Authority) KeyPEM(t T) []byte {
+	t.Helper()
+	return encodeKey(t, a.key)
+}
+
+func encodeKey(t T, key *ecdsa.PrivateKey) []byte {
+	t.Helper()
+	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		t.Fatalf("%v", err)
 	}
-	return sign(t, template, a.cert, private, a.key), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
+	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
 }
 
 func newTemplate(name string, from, to time.Time) *x509.Certificate {
