@@ -109,7 +109,7 @@ func (r *reader) testForgedMirror(t *testing.T) {
 	r.node.Shell(t, "mv "+file+" /run/lost")
 
 	r.awaitDiagnosis(t, "confirms the image")
-	requireCode(t, refused, r.work.Run(t, "bash", "-c", r.recoverCommand()+" --yes --accept restart,reconfigure"))
+	requireCode(t, stuck, r.work.Run(t, "bash", "-c", r.recoverCommand()+" --yes --accept restart,reconfigure"))
 	r.node.Shell(t, "test ! -e "+file)
 
 	r.node.Shell(t, "mv /run/lost /root/kube-controller-manager.yaml")

@@ -150,9 +150,13 @@ func (r *Remedy) carryOut(ctx context.Context, f *fleet.Fleet, a *Action) error 
 
 func (r *Remedy) task(a *Action) nodefix.Task {
 	t := nodefix.Task{Action: a.Decided(), Digest: a.Digest}
-	t.AfterKubelet = slices.ContainsFunc(r.Actions[:slices.Index(r.Actions, a)], func(earlier *Action) bool {
-		return earlier.Node == a.Node && earlier.Kind == decision.RestartKubelet
-	})
+	follows := func(kind decision.Kind) bool {
+		return slices.ContainsFunc(r.Actions[:slices.Index(r.Actions, a)], func(earlier *Action) bool {
+			return earlier.Node == a.Node && earlier.Kind == kind
+		})
+	}
+	t.AfterKubelet = follows(decision.RestartKubelet)
+	t.AfterRenewal = follows(decision.RenewCertificates)
 	if a.Kind == decision.Remove {
 		n := r.Plane.Node(a.Node)
 		t.MustBeDown = n.Report == nil || n.Wiped()

@@ -99,7 +99,7 @@ func (t *trusted) check(c staticpod.Container) error {
 }
 
 // checkImage returns an error unless an image is trusted, or is a release of the component in the repository of a trusted image.
-// The presence of an image on the node is no evidence, because any pod can pull one.
+// It ignores which images the node has, because any pod can pull an image.
 func (t *trusted) checkImage(image string) error {
 	if slices.Contains(t.images, image) {
 		return nil

@@ -22,7 +22,7 @@ import (
 
 const kubeadmManifests = "../../../test/tools/kubeadm/testdata/plain/manifests"
 
-// onLoopback replaces the address in kubeadm's manifests by one that this machine has.
+// onLoopback replaces the address in kubeadm's manifests by 127.0.0.1, which this machine has.
 func onLoopback(text string) string { return strings.ReplaceAll(text, "198.51.100.11", "127.0.0.1") }
 
 // nodeWith returns a node that has the manifests in a directory, and no kubelet.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"slices"
 	"time"
@@ -82,6 +83,9 @@ func planRestart(ctx context.Context, n *Node, t Task) (*Plan, error) {
 		p = &Plan{Does: "restart " + t.Arg, Do: func(ctx context.Context, _ string) error { return n.replacePod(ctx, t.Arg, grace) }}
 		p.State, p.Since = n.stateOf(t.Arg)
 		isFresh := p.State == stopped || p.Since.After(n.Facts.Kubelet.State.Started)
+		if t.AfterRenewal && n.followsRenewal(p.Since) {
+			isFresh = true
+		}
 		if t.AfterKubelet && n.Facts.Runtime.Err == nil && isFresh && !isEtcd { // a second start would only prolong the outage
 			p.Do = func(context.Context, string) error { return nil }
 		}
@@ -94,6 +98,17 @@ func planRestart(ctx context.Context, n *Node, t Task) (*Plan, error) {
 		p.then(func(ctx context.Context) error { return await(ctx, n.checkServes) })
 	}
 	return p, nil
+}
+
+// followsRenewal reports whether a program has started after the last change of the node's certificates. A crash-looping kubelet
+// starts its pods as soon as it has a new certificate, long before recover restarts it.
+func (n *Node) followsRenewal(started time.Time) bool {
+	for _, leaf := range n.Host.Leaves() {
+		if info, err := os.Stat(leaf.Cert); err != nil || !started.After(info.ModTime()) {
+			return false
+		}
+	}
+	return started.Before(time.Now()) // otherwise the clock was set back
 }
 
 // checkServes returns an error unless the node's etcd has a leader.

@@ -121,7 +121,7 @@ func planPeerURL(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 	}, nil
 }
 
-// planDisarm disarms the alarms of removed members. Those of other members need a repair first.
+// planDisarm disarms the alarms of removed members. A current member's alarm needs a repair first.
 func planDisarm(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 	if _, err := n.members(ctx); err != nil {
 		return nil, err

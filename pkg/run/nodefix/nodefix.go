@@ -41,12 +41,13 @@ type Task struct {
 	decision.Action
 	MustBeDown   bool   // the member has no report, so it is only removed if nothing answers at its peer URLs
 	AfterKubelet bool   // an earlier action restarts the node's kubelet, which starts the pods that are stopped
+	AfterRenewal bool   // an earlier action renews the node's certificates
 	Digest       string // of the preview that the user has accepted
 
 	Ignore []string // for Preflight: the checks whose errors do not count
 }
 
-// Plan is what an action would do.
+// Plan describes an action, and can carry it out.
 type Plan struct {
 	Does   string    // in the imperative, without the node: "start the kubelet"
 	State  string    // of the thing that it changes, such as "stopped"; "" if it has none
@@ -87,7 +88,7 @@ func NewNode(facts *node.Facts, host kubeadm.Node, clusterID string) *Node {
 	return &Node{Facts: facts, Report: new(topology.NewReport(facts, nil)), Host: host, ClusterID: clusterID}
 }
 
-// Preview returns what a task would do. It changes nothing.
+// Preview describes a task. It changes nothing.
 func (n *Node) Preview(ctx context.Context, t Task) Preview {
 	p, err := n.plan(ctx, t)
 	if err != nil {

@@ -63,11 +63,12 @@ func always(*topology.Report, string) bool { return true }
 
 func ifEtcd(_ *topology.Report, component string) bool { return component == nodesetup.EtcdComponent }
 
-// ifStaticEtcd reports whether the kubelet may start etcd, or stop one that has lost its manifest. Without the kubelet's
+// ifStaticEtcd reports whether the kubelet may start etcd, or stop an etcd without a manifest. Without the kubelet's
 // configuration, it is not known where it finds manifests.
 func ifStaticEtcd(r *topology.Report, _ string) bool {
 	hasManifest := r.Etcd.Error == "" || len(r.Manifests.Stray) > 0 || r.Kubelet.ConfigError != ""
-	return r.Role.HasEtcd() && r.Etcd.Runner().ByKubelet() && (hasManifest || r.Data.InUse || r.Health.Serves)
+	runs := r.Data.InUse || r.Health.Serves
+	return r.Role.HasEtcd() && r.Etcd.Runner().ByKubelet() && (hasManifest || runs)
 }
 
 func ifWithKubelet(r *topology.Report, arg string) bool {
@@ -111,7 +112,7 @@ func startsForced(r *topology.Report, a decision.Action) bool {
 // MayStartEtcd reports whether an action may start or restart the etcd of a node, also through its kubelet or its runtime.
 func MayStartEtcd(r *topology.Report, a decision.Action) bool {
 	starts := table()[a.Kind].startsEtcd
-	return a.Is(decision.SetDataDir) || starts != nil && starts(r, a.Arg)
+	return a.Is(decision.SetDataDir) || (starts != nil && starts(r, a.Arg))
 }
 
 // StartsKubelet reports whether an action starts or restarts the kubelet or its runtime, and does not touch etcd itself.

@@ -125,7 +125,7 @@ func await(ctx context.Context, check func(context.Context) error) error {
 	}
 }
 
-// planRuntime starts the container runtime, or restarts one that does not answer. Its containers keep running.
+// planRuntime starts the container runtime, or restarts it if it does not answer. Its containers keep running.
 func planRuntime(ctx context.Context, n *Node, t Task) (*Plan, error) {
 	endpoint := n.Facts.Runtime.Endpoint
 	name := cri.Unit(endpoint) + ".service"
