@@ -58,13 +58,12 @@ func suggested() map[string]string {
 		"systemctl cat":                    "(only shows information, if a unit names other data than its etcd uses)",
 		"systemctl daemon":                 "TestAdviceOnCauses",
 		"systemctl disable":                "(stops an API server whose node is left out, where systemd runs it)",
-		"systemctl enable":                 "TestAdviceOnCauses",
+		"systemctl enable":                 "(starts a disabled kubelet that recover refuses to start; recover does the same in TestRecoverActs)",
 		"systemctl restart":                "TestAdvice",
 		"systemctl start":                  "TestSuggestions",
 		"systemctl stop":                   "TestRecoverActs",
 		"systemctl status":                 "TestAdviceOnMachines",
 		"systemctl unmask":                 "TestAdviceOnCauses",
-		"swapoff -":                        "(changes the machine that the nodes of the lab share; recover does the same in TestRecoverActs)",
 		"tail -":                           "TestAdvice",
 		"umask 077":                        "TestSuggestionsOnCertificates",
 	}
@@ -75,7 +74,7 @@ var begins = regexp.MustCompile(`\b(?:` + strings.Join([]string{
 	`kubectl (?:-n [%a-z-]+ [a-z]+|--kubeconfig|get|label|delete|patch|describe|auth|config|wait)`,
 	`kubeadm (?:certs [a-z-]+|init phase [a-z-]+|join phase|join \.|kubeconfig|token|upgrade node)`,
 	`systemctl [a-z]+`, `crictl [a-z]+`, `journalctl`, `fuser`, `pkill`, `dmesg`, `poweroff`, `chown`,
-	`(?:mv|ls|du|df|mount|cp|rm|sed|date|grep|lsattr|swapoff|tail) -`, `mv %s`, `rm %s`, `find %s`, `umask 077`,
+	`(?:mv|ls|du|df|mount|cp|rm|sed|date|grep|lsattr|tail) -`, `mv %s`, `rm %s`, `find %s`, `umask 077`,
 }, "|") + `)`)
 
 // TestSuggested checks that each suggested command is run by a test: users rely on it during an outage.

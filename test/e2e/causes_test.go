@@ -21,7 +21,8 @@ mv kubelet.service /lib/systemd/system/
 systemctl enable kubelet`
 
 // TestAdviceOnCauses keeps an etcd with intact data from running. recover must name the cause, and must not advise a restore.
-// Where recover has no action of its own, the user pastes its commands, and only acts alone where a comment asks for a fix.
+// Where recover has no action of its own, the user pastes its commands, only acts alone where a comment asks for a fix, and
+// runs recover again. TestRecoverActs and TestRecoverFiles have the causes that never need a person.
 func TestAdviceOnCauses(t *testing.T) {
 	const (
 		manifest  = lab.ManifestDir + "/etcd.yaml"
@@ -42,21 +43,9 @@ func TestAdviceOnCauses(t *testing.T) {
 			cause: halt + "systemctl mask kubelet",
 		},
 		{
-			named: "does not start at boot",
-			cause: halt + "systemctl disable kubelet",
-		},
-		{
 			named: "the kubelet is crash-looping",
 			cause: halt + "echo 'cgroupDriver: [' >>" + config + thenStart,
 			fix:   "sed -i '$d' " + config,
-		},
-		{
-			named: "the container runtime is not running",
-			cause: halt + "systemctl stop containerd",
-		},
-		{
-			named: "peer.key, which does not exist",
-			cause: halt + "rm /etc/kubernetes/pki/etcd/peer.key" + thenStart,
 		},
 		{
 			named: "cannot get the image",
@@ -68,18 +57,13 @@ func TestAdviceOnCauses(t *testing.T) {
 			cause: haltPods + `sed -i 's|^    - etcd$|&\n    - --mistyped|' ` + manifest + thenStart,
 			fix:   "sed -i /--mistyped/d " + manifest,
 		},
-		{
-			named: "etcd has no usable manifest",
-			cause: haltPods + "rm " + manifest + thenStart,
-		},
 	} {
 		t.Run(tc.named, func(t *testing.T) {
 			s.node.Shell(t, tc.cause)
-			if report := r.awaitCause(t, tc.named); report.Outcome == "planned" {
-				requireRecovered(t, r.act(t, acceptActions))
-			} else {
+			if report := r.awaitCause(t, tc.named); report.Outcome == "manual" {
 				r.pasteWithFix(t, report.Next, tc.fix)
 			}
+			requireCode(t, done, r.act(t, acceptActions))
 
 			s.wait(t, waitBoot)
 			r.awaitNothingToRecover(t)
@@ -138,10 +122,6 @@ func (r *reader) pasteWithFix(t *testing.T, steps []string, fix string) {
 		case strings.HasPrefix(step, "# ") && fix != "":
 			r.node.Shell(t, fix)
 		case strings.HasPrefix(step, "# "), strings.Contains(step, "vi /"), strings.Contains(step, "etcd-restore recover"):
-		case strings.Contains(step, "grep -rlsE"):
-			if found := r.work.Run(t, "bash", "-c", step).Stdout; found != "" {
-				t.Fatalf("the deleted manifest has a copy: %s", found)
-			}
 		default:
 			r.enter(t, step)
 		}

@@ -27,7 +27,6 @@ func TestDamagedDatabase(t *testing.T) {
 // TestDamagedInUnits is like TestDamagedDatabase, but systemd runs etcd on three nodes.
 func TestDamagedInUnits(t *testing.T) {
 	r := newOldCluster(t, lab.Options{Nodes: 3, Units: true})
-	r.stepwise = true
 	hosts := r.Nodes()
 	r.PowerOff(t, hosts[2]) // its intact database lacks the next write
 	r.eventually(t, func(ctx context.Context) error { return r.objects.Set(ctx, "kept", lastValue) })
@@ -112,7 +111,7 @@ func (r *reader) testCompleteRepair(t *testing.T) {
 	kit.Must(t, r.objects.Set(t.Context(), "kept", lastValue))
 	r.node.Must(t, lab.Etcdctl("snapshot", "save", "/tmp/unused.db")...) // etcd commits for it
 	r.damage(t, wipe(lastValue), r.node)
-	awaitStatus(t, r.work, r.work.SSH(), "systemctl stop kubelet")
+	awaitStatus(t, r.work, append(r.work.SSH(), "-o", "json"), "can overwrite data that a repair needs")
 	r.node.Must(t, "systemctl", "stop", "kubelet") // recover starts it again
 	r.follow(t, 1)
 	r.requireValue(t, lastValue)
@@ -122,7 +121,7 @@ func (r *reader) testSnapshotAndLog(t *testing.T) {
 	r.enter(t, "kubectl etcd-restore save night.db"+r.sshFlags)
 	kit.Must(t, r.objects.Set(t.Context(), "kept", "after-the-snapshot"))
 	r.damage(t, func(db []byte) { clear(db) }, r.node)
-	requireText(t, r.work.Shell(t, "kubectl etcd-restore status night.db"+r.sshFlags).Stdout, "--base night.db")
+	requireText(t, r.work.Shell(t, "kubectl etcd-restore status night.db -o json"+r.sshFlags).Stdout, "replays it on night.db", "restore recover night.db")
 
 	// The section "After a power failure" stops the kubelet for the first two steps.
 	names := []string{"NODES='" + r.sshFlags + "'", "SNAPSHOT=by-runbook.db", "OPTIONS='--base night.db'", "EXCLUDE=", "DESTROYED="}
@@ -153,7 +152,7 @@ func (r *reader) testPartialRepair(t *testing.T) {
 	r.node.Must(t, "systemctl", "stop", "kubelet")
 	screen := r.node.Must(t, plugin, "recover", "--local", "--dry-run")
 	t.Log(screen)
-	requireText(t, screen, "DATA that cannot be repaired", "the owner Secret owner is missing")
+	requireText(t, screen, "data that cannot be repaired", "the owner Secret owner is missing")
 	refused := r.work.Run(t, "bash", "-c", "kubectl etcd-restore save partial.db"+r.sshFlags)
 	requireEqual(t, "the exit code without consent", 5, refused.Code)
 	requireText(t, refused.Stderr, garbled)

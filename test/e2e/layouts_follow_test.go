@@ -22,6 +22,7 @@ var (
 
 	forCluster     = regexp.MustCompile(`^kubectl[ -]etcd[-_]restore `)
 	forWorkstation = regexp.MustCompile(`^(kubectl|ssh|etcdctl-snapshot-x|export)\b`)
+	needsNode      = regexp.MustCompile(`restore (node |recover --local)`)
 	placeholder    = regexp.MustCompile(`\b[A-Z]{3,}\b`)
 	anyLogins      = regexp.MustCompile(`(root@|\[USER@\])?HOST(,(root@)?HOST)*( \.\.\.)?`)
 )
@@ -66,7 +67,7 @@ func (u *user) follow(t *testing.T, command, output string) bool {
 		return false
 	}
 	n := u.hostFor(line, output)
-	if n == nil && (!forWorkstation.MatchString(line) || strings.Contains(line, "restore node ")) { // it must not run on the machine of the test
+	if n == nil && (!forWorkstation.MatchString(line) || needsNode.MatchString(line)) { // it must not run on the machine of the test
 		t.Errorf("the output does not name the host for: %s", command)
 		return false
 	}
@@ -97,7 +98,7 @@ func (u *user) hostFor(line, output string) *lab.Node {
 			return n
 		}
 	}
-	if strings.Contains(line, "# on your workstation") || forCluster.MatchString(line) && !strings.Contains(line, "restore node ") {
+	if strings.Contains(line, "# on your workstation") || forCluster.MatchString(line) && !needsNode.MatchString(line) {
 		return nil
 	}
 	return u.node

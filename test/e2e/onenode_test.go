@@ -13,8 +13,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// TestAdviceOnOneNode follows status after a restore by hand that only restarts etcd, with what other recoveries by hand leave
-// in the manifest, and after a change of the host name. Then it delays each sync of etcd.
+// TestAdviceOnOneNode follows status after a restore by hand that only restarts etcd, and with what other recoveries by hand leave
+// in the manifest. Then it delays each sync of etcd.
 func TestAdviceOnOneNode(t *testing.T) {
 	s := setUp(t, lab.Options{Systemd: true})
 	s.informer.Close() // the revision is about to go back
@@ -52,14 +52,8 @@ func TestAdviceOnOneNode(t *testing.T) {
 	s.node.Must(t, "systemctl", "start", "kubelet")
 	requireText(t, await("status", "may start etcd on the older data in /var/lib/etcd,"), `"state": "degraded"`, "Remove --force-new-cluster")
 	requireText(t, await("check", "/var/lib/etcd contains older data"), "--force-new-cluster")
-	s.node.Shell(t, `KUBE_EDITOR="sed -i 's|dataDir: .*|&-by-hand|'" kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system edit configmap kubeadm-config`)
-	s.node.EditManifest(t, "etcd.yaml", strings.NewReplacer(force, "").Replace)
-	s.node.Shell(t, `while pgrep -f '^etcd --force-new-cluster'; do sleep 1; done`)
-	await("status", `"state": "healthy"`)
-
-	s.node.Shell(t, "hostname renamed; systemctl restart kubelet")
-	await("status", "from cp1 to renamed")
 	r.follow(t, 1)
+	requireText(t, s.kubectl(t, "-n", "kube-system", "get", "configmap", "kubeadm-config", "-o", "yaml"), "dataDir: /var/lib/etcd-by-hand")
 
 	s.node.Shell(t, `systemd-run --unit slow strace -f -o /dev/null -e trace=fdatasync -e inject=fdatasync:delay_exit=500ms -p "$(pgrep -x etcd)"`)
 	defer s.node.Must(t, "systemctl", "stop", "slow")

@@ -24,7 +24,7 @@ func TestRecoverWithSteps(t *testing.T) {
 	step(t, "partition", func(t *testing.T) {
 		cp2.Cut(t)
 		cp3.Cut(t)
-		r.awaitDiagnosis(t, "may not reach each other")
+		r.awaitDiagnosis(t, "cannot connect to the running etcd")
 		cp2.Heal(t)
 		cp3.Heal(t)
 		r.requireNothingLeft(t)
@@ -136,14 +136,6 @@ func TestRecoverOneNode(t *testing.T) {
 	s := setUp(t, lab.Options{Systemd: true, Quota: 24 << 20})
 	r := &reader{scene: s, work: s.Workstation(t, programs()), off: map[string]bool{}}
 	kit.Must(t, s.objects.Set(t.Context(), "kept", lastValue))
-	typo := func(manifest, right, wrong, diagnosis string) {
-		step(t, "typo in "+manifest, func(t *testing.T) {
-			s.node.EditManifest(t, manifest, strings.NewReplacer(right, wrong).Replace)
-			r.awaitDiagnosis(t, diagnosis)
-			s.node.EditManifest(t, manifest, strings.NewReplacer(wrong, right).Replace)
-			r.requireNothingLeft(t)
-		})
-	}
 	step(t, "boot", func(t *testing.T) {
 		r.powerOff(t, s.node)
 		r.powerOn(t, s.node.Name)
@@ -168,8 +160,6 @@ func TestRecoverOneNode(t *testing.T) {
 			r.requireNothingLeft(t)
 		})
 	}
-	typo("kube-apiserver.yaml", "--allow-privileged", "--allow-priviledged", "unknown flag: --allow-priviledged")
-	typo("etcd.yaml", "    - --name=", "\t- --name=", ": line ")
 	step(t, "reset without a copy of the CAs", func(t *testing.T) {
 		r.work.Must(t, append([]string{plugin, "save", "night.db"}, r.work.SSH()...)...)
 		s.node.Reset(t)

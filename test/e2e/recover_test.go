@@ -68,7 +68,7 @@ func TestRecover(t *testing.T) {
 		cp3.SpoilData(t)
 		requireText(t, r.recover(t, command).Stdout, "power on")
 		r.powerOn(t, s.node.Name)
-		awaitStatus(t, r.work, r.work.SSH(), "systemctl stop kubelet")
+		awaitStatus(t, r.work, r.work.SSH(), "hanging")
 		requireRecovered(t, r.recover(t, command))
 	})
 	disaster("kubeadm", "kubeadm", func(t *testing.T) {

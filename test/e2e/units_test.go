@@ -72,7 +72,7 @@ func testUnits(t *testing.T, o lab.Options, connections ...string) {
 			t.Errorf("%+v", dead)
 		}
 		now, err := status(t.Context(), s.node)
-		if err != nil || now.Verdict.State != "down" || !strings.Contains(strings.Join(now.Verdict.Next, "\n"), "systemctl start --no-block etcd.service") {
+		if err != nil || now.Verdict.State != "down" || !strings.Contains(strings.Join(now.Verdict.Next, "\n"), "recover --local") {
 			t.Errorf("%v, %+v", err, now.Verdict)
 		}
 		requireCode(t, done, s.run(t, restore()...))

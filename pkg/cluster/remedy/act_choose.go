@@ -1,6 +1,7 @@
 package remedy
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
@@ -134,7 +135,7 @@ func (r *Remedy) take(actions, tried []decision.Action) {
 			r.Afterwards = append(r.Afterwards, a.Arg)
 		case blocked.has(a.Node):
 			blocked.add(a)
-		case !isNew, !r.permits(a), !r.mayFollow(a), a.Is(decision.StopEtcd) && !leadsOn(actions[i:]):
+		case !isNew, r.check(a) != nil, !r.mayFollow(a), a.Is(decision.StopEtcd) && !leadsOn(actions[i:]):
 			blocked.add(a)
 		case !slices.ContainsFunc(r.Actions, func(earlier *Action) bool { return earlier.Decided() == a }):
 			r.Actions = append(r.Actions, &Action{Node: a.Node, Kind: a.Kind, Arg: a.Arg, Result: Planned})
@@ -148,29 +149,44 @@ func leadsOn(actions []decision.Action) bool {
 	return next >= 0 && nodefix.Knows(actions[next].Kind)
 }
 
-// permits applies the rules that need all reports. The node applies its own again before it acts.
-func (r *Remedy) permits(a decision.Action) bool {
+// errNoAccess is returned for an action on a node that this program cannot change.
+var errNoAccess = errors.New("it has no connection to that machine")
+
+// check applies the rules that need all reports. Its error continues "recover does not do this, because". The node applies its
+// own rules again before it acts.
+func (r *Remedy) check(a decision.Action) error {
 	n := performerOf(r.Plane, a)
+	if n == nil || n.Report == nil || n.Report.Etcd.Runner().ByController() {
+		return errNoAccess
+	}
+	if n.Excluded || n.Asserted() {
+		return errors.New("you have excluded that node, or asserted that it is destroyed")
+	}
+	if err := nodefix.Check(n.Report, a); err != nil {
+		return err
+	}
+
 	switch {
-	case n == nil || n.Report == nil || n.Report.Etcd.Runner().ByController():
-		return false
-	case n.Excluded || n.Asserted() || nodefix.Check(n.Report, a) != nil:
-		return false
 	case a.Is(decision.Remove):
-		member := r.Plane.Node(a.Node)
-		return member.Asserted() && slices.Contains(r.Plane.Removable(), member)
+		if member := r.Plane.Node(a.Node); !member.Asserted() || !slices.Contains(r.Plane.Removable(), member) {
+			return errors.New("the member is not known to be gone")
+		}
+		return nil
 	case a.Is(decision.StopEtcd, decision.MoveAside):
-		return true
+		return nil
 	case a.Is(decision.SetDataDir): // the report describes the wrong directory, so the node checks the right one
 	case n.NamesOldData():
-		return false
+		return errors.New("etcd would use the data from before a restore")
 	case !nodefix.MayStartEtcd(n.Report, a):
 	case n.State == topology.NoData, n.State == topology.Damaged:
-		return false
+		return errors.New("etcd would start without intact data")
 	case n.State == topology.Stopped && !a.Is(decision.SetFlag) && !r.quorumIsPossible():
-		return false
+		return errors.New("too few members answer for a quorum")
 	}
-	return !r.Plane.IsOutsider(n)
+	if r.Plane.IsOutsider(n) {
+		return errors.New("its etcd is not a member of the current cluster")
+	}
+	return nil
 }
 
 // quorumIsPossible reports whether a member serves, or the members with usable data are a quorum. Otherwise a start ends no

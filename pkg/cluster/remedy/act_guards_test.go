@@ -47,7 +47,7 @@ func TestOnlyMemberIsNotForced(t *testing.T) {
 	t.Parallel()
 	r := choose(t, topologytest.Situation(t, 1, "cp1 stopped, cp1 no kubelet, cp1 forced, no API"))
 	start := decision.Action{Kind: decision.StartKubelet, Node: "cp1"}
-	if len(r.Actions) != 1 || r.Actions[0].Kind != decision.SetFlag || r.permits(start) {
+	if len(r.Actions) != 1 || r.Actions[0].Kind != decision.SetFlag || r.check(start) == nil {
 		t.Errorf("got %q, for %s", describeActions(r), r.Plane.Verdict.Message)
 	}
 }
@@ -69,7 +69,7 @@ func TestStopKeepsLostFiles(t *testing.T) {
 		in := topologytest.Situation(t, 3, "cp1 leaderless")
 		in.Answers[0].Report.Data.InUse = inUse
 		r := &Remedy{Plane: choose(t, in).Plane}
-		if got := r.permits(decision.Action{Kind: decision.StopEtcd, Node: "cp1"}); got != inUse {
+		if got := r.check(decision.Action{Kind: decision.StopEtcd, Node: "cp1"}) == nil; got != inUse {
 			t.Errorf("etcd uses its files: %t, and is stopped: %t", inUse, got)
 		}
 	}

@@ -74,7 +74,7 @@ type Remedy struct {
 	Run     string          // to resume or roll back
 	Members []string        // to rejoin or to defragment, in this order
 	Stop    []string        // members that lock the data for a restore
-	Start   []string        // nodes whose kubelet has to start, according to the diagnosis; see Kubelets
+	Start   []string        // members whose rejoin has to start the kubelet; see Kubelets
 	Protect []topology.Step // keep etcd from overwriting a damaged database; a salvage at once replaces them
 
 	SetAside []SetAside // by a rejoin; for a restore, see Search.SetAsideBy
@@ -198,11 +198,6 @@ func (r *Remedy) chooseRestore(actions []decision.Action, argument bool) {
 			r.Protect = append(r.Protect, r.Plane.StepsOf(a)...)
 		case decision.Unlock:
 			r.Stop = append(r.Stop, a.Node)
-		case decision.StartKubelet:
-			if !r.Plane.Node(a.Node).Report.Kubelet.Running {
-				r.Start = append(r.Start, a.Node)
-			}
-		case decision.StartRuntime: // startRuntimes does that without the kubelet
 		case decision.SaveHistory, decision.SaveMember, decision.SaveOlder, decision.Plan: // a Search finds the data
 		default:
 			return

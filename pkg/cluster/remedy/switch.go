@@ -62,17 +62,18 @@ func (r *Remedy) inRun() (nodes []*topology.Node) {
 	return nodes
 }
 
-// Kubelets returns the nodes whose stopped kubelet the restore or the rejoins start, and the risks of that. A node in Start has the
-// data that the user wants back, or gets it from a quorum, so only the other ones need the risk Restart.
+// Kubelets returns the nodes whose stopped kubelet the restore or the rejoins start, and the risks of that. A member that has the
+// data which the user wants back, or gets it from a quorum, needs no risk Restart.
 func (r *Remedy) Kubelets() (names []string, risks []Risk) {
 	var all Remedy
 	for _, n := range r.inRun() {
 		starts, enables := n.Report.RunStartsKubelet()
-		expected := slices.Contains(r.Start, n.Name)
-		if starts || expected {
+		rejoins := slices.Contains(r.Start, n.Name)
+		hasData := r.Kind == Restore && n.Voter() && n.State != topology.NoData
+		if starts || rejoins {
 			names = append(names, n.Name)
 		}
-		all.risk(Restart, starts && !expected)
+		all.risk(Restart, starts && !rejoins && !hasData)
 		all.risk(Reconfigure, enables)
 	}
 	return names, all.Risks

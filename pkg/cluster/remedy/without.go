@@ -9,9 +9,11 @@ import (
 
 // Without describes a restore that is only possible if the user gives up some nodes.
 type Without struct {
-	First     []topology.Step // the advice to follow before that restore
-	Exclude   []string        // nodes that the user still has to exclude
-	Destroyed []string        // members that the user has to assert as destroyed, because the old cluster could continue with them
+	First     []decision.Action // to take before that restore
+	Exclude   []string          // nodes that the user still has to exclude
+	Destroyed []string          // members that the user has to assert as destroyed, because the old cluster could continue with them
+
+	NeedsShell bool // without recover, the user has to stop members for that restore
 }
 
 // RestoreWithout returns what the user has to give up for the restore that the diagnosis advises. It returns nil for a
@@ -36,7 +38,7 @@ func RestoreWithout(plane *topology.ControlPlane) *Without {
 		// prints a stricter one: the members must be gone permanently.
 		first = slices.DeleteFunc(first, func(a decision.Action) bool { return a.Is(decision.LastResort) })
 	}
-	return &Without{First: plane.StepsOf(first...), Exclude: exclude, Destroyed: destroyed}
+	return &Without{First: first, Exclude: exclude, Destroyed: destroyed, NeedsShell: needsShell(d.Actions[restoreStart:])}
 }
 
 // stillToExclude returns the nodes that block a restore, and that the user has not excluded.

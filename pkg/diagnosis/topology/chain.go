@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -20,11 +21,11 @@ func (c *ControlPlane) fixProblems() *decision.Decision {
 	}
 
 	a := c.fixLinks()
-	a.Say(summary, c.versionSentences())
 	if len(a.Actions) == 0 {
-		a.Append(c.fixFindings())
+		a = c.inSentences(c.fixFindings())
 	}
-	if c.isNearlyFull() && a.Only(decision.Save, decision.Etcdctl) { // no other problem needs the user
+	a.Say(c.versionSentences(), summary)
+	if c.isNearlyFull() && a.Only(decision.Save, decision.Defragment) { // no other problem needs the user
 		a.Goal = decision.ToCompact
 	}
 	if state == StateDown {
@@ -68,11 +69,13 @@ func (c *ControlPlane) fixLinks() (a advice) {
 
 // Unquoted returns the findings that the verdict does not repeat, and that do not follow from a broken link.
 func (c *ControlPlane) Unquoted() []Finding {
+	verdict := strings.ToLower(c.Verdict.Message)
+	quotes := func(text string) bool { return strings.Contains(verdict, strings.ToLower(text)) }
 	return slices.DeleteFunc(slices.Clone(c.Findings), func(f Finding) bool {
 		if f.Kind == NodeNotReady {
 			return slices.ContainsFunc(c.Findings, func(other Finding) bool { return other.link != "" && other.Node == f.Node })
 		}
-		return f.link != "" && strings.Contains(c.Verdict.Message, f.link)
+		return quotes(cmp.Or(f.link, f.Message)) && quotes(f.Resolve)
 	})
 }
 

@@ -75,7 +75,7 @@ func (p program) problem(why cause) problem {
 	case why == manifestUnusable:
 		return p.unusableManifest()
 	case why == programDamaged && p.runner(p.name).ByKubelet():
-		action.Kind = decision.PullImage
+		return p.linkFixedBy(message, decision.Action{Kind: decision.PullImage, Arg: p.name}, action)
 	case why == stoppedByKubelet: // its probe may only have failed while etcd was down
 		return p.linkFixedBy(message, decision.Action{Kind: decision.RestartKubelet}, action)
 	case why.needsFix():

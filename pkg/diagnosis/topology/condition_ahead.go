@@ -23,7 +23,7 @@ func (c *ControlPlane) replaceAhead() advice {
 	ahead := c.ahead()
 	best := newest(ahead)
 	a := advice{Divergent: true}
-	a.Sayf("%s, but the leader is missing writes from %s: a majority of the members has reverted to older data.", c.healthyClause(), list(ahead))
+	a.Sayf("The leader is missing writes from %s: a majority of the members has reverted to older data.", list(ahead))
 
 	if best.State == Serving { // rejoin refuses such a member
 		a.Append(restoreFrom(best))

@@ -101,14 +101,11 @@ func (r *Report) stopRestarts(node string) []Step {
 	case !r.isRestarted():
 		return nil
 	default:
-		return []Step{{DoOn, node, cmp.Or(by.Command(nodesetup.Stop), stopKubelet)}}
+		return []Step{{DoOn, node, cmp.Or(by.Command(nodesetup.Stop), nodesetup.StopKubelet)}}
 	}
 }
 
-const (
-	stopKubelet  = nodesetup.StopKubelet
-	restartsHarm = "stop etcd's crash loop first, because restarts overwrite data that a repair needs"
-)
+const restartsHarm = "each restart of etcd can overwrite data that a repair needs"
 
 // behindDamaged reports whether the best member runs, and a log next to a damaged database may have later writes. save
 // only compares the logs of stopped members.
@@ -145,7 +142,7 @@ func (c *ControlPlane) protect(s *Salvage) (a advice) {
 // isRestarted reports whether a program may start etcd again after it has ended.
 func (r *Report) isRestarted() bool { return !r.Etcd.Runner().ByKubelet() || !r.kubelet().IsAbsent() }
 
-// damaged returns the advice for a node whose database is damaged. restore is the steps that restore a snapshot.
+// damaged returns the advice for a node whose database is damaged.
 func (j nodeJudge) damaged() (Advice, bool) {
 	d := j.Data
 	text := "etcd is down, and its database is damaged: " + d.DatabaseError + "."
@@ -153,21 +150,10 @@ func (j nodeJudge) damaged() (Advice, bool) {
 		text += " If the other members are healthy, rejoin this one instead of restoring."
 	}
 
-	flags := ""
-	switch {
-	case !d.repairable() && d.Log == nil:
+	if !d.repairable() && d.Log == nil {
 		return j.needsRestore(text)
-	case !d.repairable():
-		flags = " --base SNAPSHOT"
-	case d.Log == nil:
-		flags = " --tail include --allow-partial"
 	}
-
-	steps := append(j.stopRestarts(""), salvageHere(flags))
-	if j.Etcd.Runner().ByKubelet() {
-		steps = append(steps, commands(j.startKubelet()...)...)
-	}
-	return advise(StateDown, text+j.directorySentences()+" To keep its data, "+restartsHarm+".", steps...)
+	return advise(StateDown, text+j.directorySentences()+" Act now: "+restartsHarm+".", byRecover()...)
 }
 
 // stuck reports whether etcd runs, and will not finish its start, because its log is missing or behind its database.

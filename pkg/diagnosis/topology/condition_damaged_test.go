@@ -47,7 +47,7 @@ func TestDamagedDatabases(t *testing.T) {
 	noLog := func(r *topology.Report) { r.Data.Log, r.Data.Remains = nil, &topology.Remains{} }
 	copied := func(r *topology.Report) { r.BackupData = []topology.Found{{Path: "/tmp/backup/etcd", Revision: 30000}} }
 	unit := func(r *topology.Report) { r.Etcd.Unit = "etcd.service" }
-	const repair = "cp1 stop kubelet, save, cp1 start kubelet, plan"
+	const repair = "cp1 stop kubelet, save, plan"
 	only := broken(1, 900)
 	for name, c := range map[string]struct {
 		input topology.Input
@@ -55,7 +55,7 @@ func TestDamagedDatabases(t *testing.T) {
 		steps string
 	}{
 		"repair":                {one(nil, only, copied), &salvage{From: "cp1", Repair: true, Majority: true}, repair},
-		"already stopped":       {one(nil, only, topologytest.NoKubelet), &salvage{From: "cp1", Repair: true, Majority: true}, "save, cp1 start kubelet, plan"},
+		"already stopped":       {one(nil, only, topologytest.NoKubelet), &salvage{From: "cp1", Repair: true, Majority: true}, "save, plan"},
 		"unit":                  {one(nil, only, unit), &salvage{From: "cp1", Repair: true, Majority: true}, "cp1 stop etcd.service, save, plan"},
 		"others were not asked": {one(nil, broken(3, 900)), &salvage{From: "cp1", Repair: true}, repair},
 		"unknown voters":        {one(nil, broken(0, 900)), &salvage{From: "cp1", Repair: true}, repair},
@@ -75,7 +75,7 @@ func TestDamagedDatabases(t *testing.T) {
 		"a damaged member shows that the others are old copies": {
 			three(apiDown, on(0, broken(3, 905)), on(1, broken(3, 900)), on(2, stopped(4, 900))),
 			&salvage{From: "cp1", Repair: true, Majority: true, BaseNode: "cp3"},
-			"cp1 stop kubelet, cp2 stop kubelet, save, cp1 start kubelet, cp2 start kubelet, plan",
+			"cp1 stop kubelet, cp2 stop kubelet, save, plan",
 		},
 		"the intact member is behind": {
 			three(apiDown, on(0, broken(3, 905)), on(1, topologytest.Destroyed), on(2, stopped(4, 900))),
@@ -83,7 +83,7 @@ func TestDamagedDatabases(t *testing.T) {
 		},
 		"the intact member is behind, and runs": {
 			three(apiDown, on(0, broken(3, 905)), on(1, topologytest.Destroyed), on(2, topologytest.Leaderless)),
-			&salvage{From: "cp3", Running: true, Provable: true}, "cp1 stop kubelet, cp3 stop kubelet, save, cp1 start kubelet, cp3 start kubelet, plan",
+			&salvage{From: "cp3", Running: true, Provable: true}, "cp1 stop kubelet, cp3 stop kubelet, save, plan",
 		},
 		"a quorum serves": {three(on(0, broken(3, 900))), nil, "rejoin cp1"},
 	} {

@@ -31,7 +31,10 @@ func (h Health) accused() (ids []string) {
 // differing returns the advice if the data of members differs, whether etcd has raised an alarm or not.
 func (c *ControlPlane) differing() (a advice, differ bool) {
 	serving := c.votersIn(Serving)
-	if len(serving) == 0 {
+	switch {
+	case len(c.ahead()) > 0:
+		return c.replaceAhead(), true
+	case len(serving) == 0:
 		return a, false
 	}
 
@@ -67,10 +70,10 @@ func (c *ControlPlane) replaceOdd(ids []string, alarm bool) (a advice) {
 		}
 	}
 
-	lead := c.healthyClause() + ", but clients read different values from different members: "
+	lead := "Clients read different values from different members: "
 	lifts := ""
 	if alarm {
-		lead = c.healthyClause() + ", but etcd refuses all writes: "
+		lead = "etcd refuses all writes: "
 		lifts = ", which disarms the alarm"
 	}
 
@@ -84,7 +87,7 @@ func (c *ControlPlane) replaceOdd(ids []string, alarm bool) (a advice) {
 		a.Then(decision.Disarm)
 		a.Say(lead + "it found different data in a member that was removed since. Disarm that alarm.")
 	case unidentified, v.Voters-len(odd) < safety.Majority(v.Voters):
-		a.Say(c.healthyClause() + ", but their data differs, and etcd refuses all writes, because it cannot determine which data is right.")
+		a.Say("The data of the members differs, and etcd refuses all writes, because it cannot determine which data is right.")
 		a.Append(c.saveEach())
 	case others < v.Quorum:
 		a.Say(differs)
@@ -113,7 +116,7 @@ func (c *ControlPlane) undecidable() advice {
 	repair := c.repair(needed)
 	keepsAllVotes := len(rest)+len(serving) == c.Verdict.Voters && !repair.Has(decision.Rejoin)
 
-	a := saying(c.healthyClause() + ", but their data differs, and clients read different values from different members.")
+	a := saying("The data of the members differs, and clients read different values from them.")
 	switch {
 	case len(unasked) > 0:
 		a.Say(needed + ".")

@@ -15,7 +15,7 @@ func (r *Report) forced() []problem {
 	if !r.Etcd.ForceNewCluster {
 		return nil
 	}
-	p := problem{message: "its " + safety.ErrForced.Error(), remedy: removeForce, steps: r.unforce(), sentence: true, restarts: true}
+	p := problem{message: "its " + safety.ErrForced.Error(), remedy: removeForce, steps: r.unforce(), sentence: true}
 	if r.canUnforce() {
 		p.steps = byRecover()
 		p.actions = []decision.Action{{Kind: decision.SetFlag, Arg: withoutForce()}}

@@ -3,7 +3,6 @@ package topology
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+	"github.com/etcd-restore/etcd-restore/pkg/host/service"
 )
 
 // hasQuorum applies if the cluster has a quorum. It then only needs a restore if the members have different data.
@@ -25,10 +25,8 @@ func (c *ControlPlane) hasQuorum() *decision.Decision {
 }
 
 func (c *ControlPlane) withQuorum() *decision.Decision {
-	if len(c.ahead()) > 0 {
-		return c.replaceAhead().In(StateDegraded)
-	}
 	if a, differ := c.differing(); differ {
+		a.Say(c.healthyClause() + ".")
 		return a.In(StateDegraded)
 	}
 
@@ -36,7 +34,7 @@ func (c *ControlPlane) withQuorum() *decision.Decision {
 	nonMembers := c.nonMembers()
 	switch {
 	case c.full() != nil:
-		return c.freeSpace(c.full()).In(StateDegraded)
+		a = c.freeSpace(c.full())
 	case len(c.abandonedLearners()) > 0: // no other node can join before the learner is removed or promoted
 		a.Append(c.clearLearners())
 	case c.Verdict.Serving < c.Verdict.Voters:
@@ -50,7 +48,7 @@ func (c *ControlPlane) withQuorum() *decision.Decision {
 		a.Append(c.keepOff())
 	case len(c.staleServers()) > 0:
 		a.Append(c.restartStale())
-	case c.hasProblems():
+	case slices.ContainsFunc(c.Findings, c.isProblem):
 		return c.fixProblems()
 	default:
 		return c.allWell()
@@ -107,7 +105,7 @@ func (c *ControlPlane) quorate() bool {
 
 // freeSpace returns the advice that frees space in the databases of all serving members. The leader comes last.
 func (c *ControlPlane) freeSpace(full *Report) advice {
-	problem := fmt.Sprintf("%s: no restore needed, but the database is full, and etcd refuses all writes%s.", c.healthyClause(), full.usage())
+	problem := "etcd refuses all writes, because the database is full" + full.usage() + "."
 	if ask := c.findOut(c.uninspectedMembers()); len(ask.Actions) > 0 {
 		a := saying(problem, "Each member has to be defragmented, because one full database raises the alarm again.")
 		a.Append(ask)
@@ -187,96 +185,61 @@ func (c *ControlPlane) readyInKubernetes(n *Node) bool {
 	return n.Ready != nil && *n.Ready && slices.ContainsFunc(c.Kubernetes.Pods, func(p EtcdPod) bool { return p.Node == n.Name && p.Ready })
 }
 
-// hasProblems reports whether there is a finding that the user has to fix. An excluded node, an API server
-// that did not answer every request, and a node that serves but was not asked need no fix.
-func (c *ControlPlane) hasProblems() bool {
-	for _, f := range c.Findings {
-		switch f.Kind {
-		case Excluded, KubernetesPartly, patchesDiffer, dataOfOtherCA, staleURL:
-		case DataDirDiffers:
-			if len(f.steps) > 0 {
-				return true
-			}
-		case NodeNotAsked:
-			if n := c.Node(f.Node); n == nil || !c.servesElsewhere(n) {
-				return true
-			}
-		default:
-			return true
-		}
+// isProblem reports whether a finding needs a fix. An excluded node, an API server that did not answer every request, and a
+// node that serves but was not asked need none.
+func (c *ControlPlane) isProblem(f Finding) bool {
+	switch f.Kind {
+	case Excluded, KubernetesPartly, patchesDiffer, dataOfOtherCA, staleURL:
+		return false
+	case DataDirDiffers:
+		return len(f.actions) > 0
+	case NodeNotAsked:
+		n := c.Node(f.Node)
+		return n == nil || !c.servesElsewhere(n)
 	}
-	return false
+	return true
 }
 
-// fixFindings returns the advice that fixes the first findings. If no command can fix them, it describes what the user has to decide.
-func (c *ControlPlane) fixFindings() advice {
-	var a advice
-	for _, f := range c.Findings {
+// quotedLength is the number of characters of a finding that fit into a verdict.
+const quotedLength = 240
+
+// fixFindings returns the advice that fixes the first findings, with a clause for each. If no command can fix them, it
+// describes what the user has to decide.
+func (c *ControlPlane) fixFindings() (a advice) {
+	problems := slices.DeleteFunc(slices.Clone(c.Findings), func(f Finding) bool { return !c.isProblem(f) })
+	for _, f := range problems {
+		before := len(a.Actions)
 		switch {
-		case len(a.Actions) > 1:
-		case f.Kind == DataDirDiffers && len(a.Actions) > 0: // its steps are the same for every node
-		case f.Kind == NodeNotAsked && !c.servesElsewhere(c.Node(f.Node)):
+		case before > 1:
+		case f.Kind == DataDirDiffers && before > 0: // its steps are the same for every node
+		case f.Kind == NodeNotAsked:
 			a.Add(decision.Ask, f.Node, cmp.Or(c.addressOf(f.Node), f.Node))
 		default:
 			a.AppendNew(f.fix())
 		}
+		if before == 0 && len(a.Actions) > 0 {
+			a.Say(service.AbridgeError(f.Message, quotedLength), f.remedy)
+		}
 	}
 	if len(a.Actions) > 0 {
-		a.Say(c.remedies())
 		return a
 	}
 
-	if slices.ContainsFunc(c.Findings, func(f Finding) bool { return f.Kind == NodeNotReady }) { // the node may have started just now
+	if at := slices.IndexFunc(problems, func(f Finding) bool { return f.Kind == NodeNotReady }); at >= 0 { // it may have started just now
 		a = wait(decision.Watch)
-		a.Say(c.remedies())
+		a.Say(problems[at].Message)
 		return a
 	}
 
 	a.Then(decision.Save)
-	for _, f := range c.Findings {
-		if f.Kind == NodeUnhealthy || f.Kind == KubernetesOther || f.Kind == MembersForgot {
-			a.Say(strings.TrimSuffix("Manual action required: "+f.Message+"; "+f.Resolve, "; ") + ".")
-			return a
-		}
+	if at := slices.IndexFunc(problems, func(f Finding) bool { return f.Kind != versionsDiffer }); at >= 0 { // see versionSentences
+		a.Say("Manual action required: " + problems[at].Message + strings.TrimSuffix("; "+problems[at].Resolve, "; "))
 	}
-	a.Say(c.remedies())
 	return a
 }
 
-// fix returns the advice that fixes a finding. A snapshot does not.
-func (f Finding) fix() advice {
-	if len(f.actions) > 0 {
-		return advice{Goal: f.goal, Actions: f.actions}
-	}
-
-	steps := slices.DeleteFunc(slices.Clone(f.steps), func(s Step) bool { return s.Do == DoSave })
-	if f.Command != "" {
-		steps = slices.Insert(steps, 0, Step{DoOn, f.Node, f.Command})
-	}
-
-	a := byHand(f.Node, steps...)
-	a.Goal = f.goal
-	return a
-}
-
-// remedies returns the remedies of the findings as sentences.
-func (c *ControlPlane) remedies() string {
-	nodes := map[string][]string{}
-	for _, f := range c.Findings {
-		nodes[f.remedy] = append(nodes[f.remedy], f.Node)
-	}
-
-	var sentences []string
-	for _, remedy := range slices.Sorted(maps.Keys(nodes)) {
-		if remedy != "" {
-			sentences = append(sentences, remedy+" on "+notation.List(slices.Compact(nodes[remedy]))+".")
-		}
-	}
-	if len(nodes[""]) > 0 {
-		sentences = append(sentences, "Fix the remaining problems.")
-	}
-	return strings.Join(sentences, " ")
-}
+// fix returns the advice that fixes a finding.
+func (f Finding) fix() advice { return advice{Goal: f.goal, Actions: f.actions} }
 
 // unreadyWorkers returns a sentence about the workers that are not ready, or "". They do not affect the state of the control
 // plane, but the command check includes them.

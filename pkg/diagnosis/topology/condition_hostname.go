@@ -15,7 +15,5 @@ func (r *Report) renamed() []problem {
 	}
 
 	message := fmt.Sprintf("the host name has changed from %s to %s, and the kubelet cannot register under the new name", was, r.Hostname)
-	p := r.fixedBy(message, decision.Action{Kind: decision.SetHostname})
-	p.remedy = "Set the old host name"
-	return []problem{p}
+	return []problem{r.fixedBy(message, decision.Action{Kind: decision.SetHostname})}
 }

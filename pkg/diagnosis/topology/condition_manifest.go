@@ -73,18 +73,6 @@ func (r *Report) MovesEtcd(file string) bool {
 	})
 }
 
-// mend returns the steps that fix the manifest of etcd.
-func (j nodeJudge) mend() []Step {
-	if len(j.manifestRepairs()) > 0 {
-		return byRecover()
-	}
-	if len(j.Manifests.Stray) > 0 {
-		return commands(j.clearStray()...)
-	}
-	seek, then := j.seekManifest()
-	return append(commands(seek), Step{Do: DoNote, Arg: then + ", and then"}, Step{Do: DoStatus})
-}
-
 // seekManifest returns the command that finds the manifest of etcd, and what to do with its output.
 // Either the file has a mistake, or it was moved away, as some upgrades and runbooks do.
 func (r *Report) seekManifest() (command, then string) {

@@ -95,8 +95,11 @@ func (c *ControlPlane) undetermined() *decision.Decision {
 	allAnswer := c.lastRestored() != nil && len(c.hiddenNodes(true)) == 0 // so an etcd on another node serves another cluster
 	if len(c.unasked()) > 0 && !allAnswer {
 		nodes := c.hiddenNodes(false)
-		a.Say(doubtSentence(anew, nodes))
+		a.Say(emptySentence(anew, nodes))
 		a.Append(c.findOut(nodes))
+		if len(anew) == 0 {
+			a.Say("It is not known whether etcd is up.")
+		}
 		return a.In(StateUnknown)
 	}
 
@@ -108,23 +111,27 @@ func (c *ControlPlane) undetermined() *decision.Decision {
 		return nil
 	}
 
-	state := StateUnknown
-	sentence := doubtSentence(anew, nodes)
-	if cut := c.cutOffFrom(hidden); len(cut) > 0 && len(anew) == 0 {
-		state = StateDown
-		sentence = fmt.Sprintf("%s cannot connect to %s, so %s no quorum.", list(cut), list(hidden), plural(len(cut), "it has", "they have"))
-	}
-
-	a.Say(sentence)
+	a.Say(emptySentence(anew, nodes))
 	a.Append(start(slices.DeleteFunc(c.votersIn(Stopped), func(n *Node) bool { return n.Report.cleared() })...))
 	a.Append(c.findOut(nodes))
+
+	state := StateUnknown
+	switch cut := c.cutOffFrom(hidden); {
+	case len(anew) > 0:
+	case len(cut) > 0:
+		state = StateDown
+		sentence := fmt.Sprintf("%s cannot connect to %s, so %s no quorum.", list(cut), list(hidden), plural(len(cut), "it has", "they have"))
+		a.Reasons = slices.Insert(a.Reasons, 0, sentence)
+	default:
+		a.Sayf("The quorum is lost, unless %s still %s it.", list(nodes), plural(len(nodes), "has", "have"))
+	}
 	return c.restoreIfGone(a, hidden).In(state)
 }
 
-// doubtSentence says what is not known while some nodes may serve. anew has the nodes that have started an empty cluster.
-func doubtSentence(anew, mayServe []*Node) string {
+// emptySentence returns a sentence about the nodes that have started an empty cluster while others may serve, or "".
+func emptySentence(anew, mayServe []*Node) string {
 	if len(anew) == 0 {
-		return "It is not known whether etcd is up."
+		return ""
 	}
 	return fmt.Sprintf("%s %s an empty cluster, but %s may have the data.", list(anew), plural(len(anew), "serves", "serve"), anyOf(mayServe))
 }
@@ -135,22 +142,22 @@ func (c *ControlPlane) restoreIfGone(a advice, hidden []*Node) advice {
 	s := c.Salvage()
 	restore := c.thenRestore(withoutReasons(a), s, "only if "+gone)
 
-	sources := restore.Reasons
-	if s != nil {
-		sources = []string{c.salvageClause(s)}
+	outcome := "a restore may lose writes"
+	switch {
+	case s == nil:
+		outcome = strings.Join(restore.Reasons, "; ")
+	case s.Complete, s.Provable && !s.Damaged:
+		outcome = "a restore loses no write, unless it finds damage"
 	}
 	restore.Reasons = a.Reasons
-	restore.Sayf("If %s: %s.", gone, strings.Join(sources, "; "))
+	restore.Sayf("Without %s, %s.", list(hidden), outcome)
 	return restore
 }
 
 // findOutAboutOthers returns the advice for the nodes of runningOthers.
 func (c *ControlPlane) findOutAboutOthers(others []*Node) (a advice) {
 	a.Sayf("An etcd with the data of another cluster runs on %s, and it is not known whether it serves clients.", list(others))
-	for _, n := range others {
-		a.Append(n.findWhyMute())
-	}
-	a.Append(c.findOut(c.unasked()), c.stopWaiting(others))
+	a.Append(findWhyMute(others), c.findOut(c.unasked()), c.stopWaiting(others))
 	return a
 }
 
@@ -205,9 +212,7 @@ func (c *ControlPlane) findOut(nodes []*Node) advice {
 	podless := take(&nodes, func(n *Node) bool { return n.podless })
 
 	a := c.restartForCA(otherCA)
-	for _, n := range mute {
-		a.Append(n.findWhyMute())
-	}
+	a.Append(findWhyMute(mute))
 	if len(nodes) > 0 {
 		a.On(decision.Login, names(nodes)...)
 		a.Sayf("%s could not be asked, so the state of etcd there is unknown: fix that first.", list(nodes))
@@ -233,26 +238,42 @@ func (c *ControlPlane) findOut(nodes []*Node) advice {
 	return a
 }
 
-// findWhyMute returns the advice that shows why a running etcd does not answer.
-func (n *Node) findWhyMute() (a advice) {
-	why := n.Report.etcd().Why()
-	switch {
-	case n.Report.Etcd.Error != "":
-		a = n.restoreManifest()
+// findWhyMute returns the advice that shows why running etcds do not answer, with one sentence for each cause.
+func findWhyMute(nodes []*Node) (a advice) {
+	for _, n := range nodes {
+		switch {
+		case n.Report.Etcd.Error != "":
+			a.Append(n.restoreManifest())
+		case n.Report.whyStopped().explainsHanging():
+			a.Append(n.start())
+		default:
+			a.Append(showLogs(n))
+		}
+	}
+	if !a.Only(decision.ShowLog) {
 		a.Then(decision.Status)
-		a.Sayf("etcd on %s does not answer, and no longer has a manifest: put the manifest back.", n.Name)
-	case n.Report.whyStopped().explainsHanging():
-		a = n.start()
-		a.Then(decision.Status)
-		a.Sayf("On %s, %s.", n.Name, n.Report.causeClause(n.Report.whyStopped()))
-	case n.State == NoAnswer:
-		a = showLogs(n)
-		a.Sayf("etcd on %s is running, but could not be asked: %s.", n.Name, why)
-	default:
-		a = showLogs(n)
-		a.Sayf("etcd on %s is running, but does not answer: %s.", n.Name, why)
+	}
+
+	for left := slices.Clone(nodes); len(left) > 0; {
+		first := left[0]
+		same := take(&left, func(n *Node) bool { return n.whyMute("") == first.whyMute("") })
+		a.Say(first.whyMute(list(same)))
 	}
 	return a
+}
+
+// whyMute returns the sentence for a running etcd that does not answer. where names its node, and those with the same cause.
+func (n *Node) whyMute(where string) string {
+	r := n.Report
+	switch {
+	case r.Etcd.Error != "":
+		return "etcd on " + where + " does not answer, and no longer has a manifest: put the manifest back."
+	case r.whyStopped().explainsHanging():
+		return "On " + where + ", " + r.causeClause(r.whyStopped()) + "."
+	case n.State == NoAnswer:
+		return "etcd on " + where + " is running, but could not be asked: " + r.etcd().Why() + "."
+	}
+	return "etcd on " + where + " is running, but does not answer: " + r.etcd().Why() + "."
 }
 
 // unasked returns the hidden nodes that may be running. A restore does not leave them out before they

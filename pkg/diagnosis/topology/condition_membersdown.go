@@ -137,7 +137,7 @@ func startAgain(stopped []*Node) advice {
 	}
 
 	a := start(stopped...)
-	if a.Has(decision.FindManifest, decision.FixKubelet, decision.FixEtcd, decision.PullImage, decision.DisableSwap, decision.ShowLog) {
+	if a.Has(decision.FindManifest, decision.FixKubelet, decision.FixEtcd, decision.ShowLog) {
 		a.Then(decision.Status)
 	}
 	for _, n := range stopped {
@@ -185,7 +185,7 @@ func (c *ControlPlane) joinWithKubeadm(n *Node) (a advice) {
 		a.On(decision.FindFiles, n.Name)
 		a.Then(decision.Status)
 		a.Note("only if there is no copy")
-		a.Add(decision.Command, n.Name, stopKubelet) // kubeadm needs its port
+		a.Add(decision.Command, n.Name, nodesetup.StopKubelet) // kubeadm needs its port
 	}
 
 	if n.Member != nil {
@@ -291,15 +291,15 @@ func (n *Node) start() (a advice) {
 	case kubeletRetrying, aboutToStart:
 	case kubeletOverlook, notRunning:
 		a.On(decision.StartEtcd, n.Name)
+		a.Append(showLogs(n)) // in case that does not help
 	default:
 		if r.Etcd.Runner().ByController() { // the fix is in the StatefulSet, and not on a node
 			return showLogs(n)
 		}
+		a = n.retryEtcd(why)
 		if why == programDamaged && r.Etcd.Runner().ByKubelet() {
 			a.Add(decision.PullImage, n.Name, nodesetup.EtcdComponent)
-			return a
 		}
-		a = n.retryEtcd(why)
 		a.On(decision.FixEtcd, n.Name)
 	}
 	return a

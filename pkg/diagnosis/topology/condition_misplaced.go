@@ -132,7 +132,6 @@ func (r *Report) olderAtUpgrade() []problem {
 	return []problem{{
 		message: fmt.Sprintf("the next upgrade may start etcd on the older data in %s, because kubeadm-config does not name %s", d.UpgradeData, d.Path),
 		publish: true,
-		remedy:  "Correct kubeadm-config, or the next upgrade may use older data",
 		steps: []Step{
 			{Do: DoNote, Arg: fmt.Sprintf("if kubeadm's patches name %s, move %s away; otherwise set etcd.local.dataDir to %[1]s", d.Path, d.UpgradeData)},
 			{Do: DoOn, Arg: r.Setup.Kubectl(editKubeadmConfig)},

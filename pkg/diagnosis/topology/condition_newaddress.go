@@ -31,7 +31,6 @@ func (c *ControlPlane) newAddress(n *Node, f Finding) Finding {
 	var a advice
 	for _, k := range n.Report.Certificates { // first, because the finding ends with the update of the member
 		if k.LacksHost != "" {
-			k.ExtraHosts = k.otherHosts(n.Member)
 			a.Append(n.recreate(k))
 		}
 	}
@@ -40,17 +39,8 @@ func (c *ControlPlane) newAddress(n *Node, f Finding) Finding {
 		a.Add(decision.Afterwards, "", "etcd 3.5.1 to 3.5.19 keeps the old URL in its database until a restore, so status may still show it")
 	}
 
-	f.remedy = "Give etcd its new address"
 	f.actions = a.Actions
-	f.steps = c.StepsOf(a.Actions...)
 	return f
-}
-
-// otherHosts returns the extra hosts of a certificate, without those at which a member was.
-func (c Certificate) otherHosts(was *Member) []string {
-	return slices.DeleteFunc(slices.Clone(c.ExtraHosts), func(host string) bool {
-		return slices.ContainsFunc(was.PeerURLs, func(url string) bool { return hostOf(url) == host })
-	})
 }
 
 // memberUpdate returns the step that stores other peer URLs for the member of a node.

@@ -73,27 +73,12 @@ func (c *ControlPlane) wayBack() advice {
 
 // findWhyLeaderless returns the advice if enough members run for a quorum, and have none.
 func (c *ControlPlane) findWhyLeaderless() (a advice) {
-	hanging := c.runningIn(Hanging)
-	if stopping := take(&hanging, func(n *Node) bool { return n.Report.Etcd.Error != "" }); len(stopping) > 0 {
-		for _, n := range stopping {
-			a.Append(n.restoreManifest())
+	if hanging := c.runningIn(Hanging); len(hanging) > 0 {
+		if slices.ContainsFunc(hanging, func(n *Node) bool { return n.Report.whyStopped().explainsHanging() }) {
+			a = start(c.keptIn(Stopped)...)
+			a.Say(c.inSentences(saying(stoppedClauses(c.keptIn(Stopped))...)).Reasons...)
 		}
-		a.Then(decision.Status)
-		a.Sayf("etcd on %s does not answer, and no longer has a manifest: put the manifest back.", list(stopping))
-		return a
-	}
-
-	if failing := take(&hanging, func(n *Node) bool { return n.Report.whyStopped().explainsHanging() }); len(failing) > 0 {
-		failing = append(failing, c.keptIn(Stopped)...)
-		a = start(failing...)
-		a.Then(decision.Status)
-		a.Say(stoppedClauses(failing)...)
-		return c.inSentences(a)
-	}
-
-	if len(hanging) > 0 {
-		a = showLogs(hanging...) // the cause may be in any of these logs
-		a.Sayf("etcd on %s is running, but does not answer: %s.", list(hanging), hanging[0].Report.Health.Error)
+		a.Append(findWhyMute(hanging))
 		return a
 	}
 
@@ -136,7 +121,7 @@ func (c *ControlPlane) thenRestore(a advice, s *Salvage, condition string) advic
 	} else {
 		a.Append(c.unlock(s))
 		a.Then(decision.SaveMember)
-		a.Append(c.startForRestore(a))
+		a.Append(c.fixKubelets(a))
 		a.Then(decision.Plan)
 	}
 
@@ -148,18 +133,13 @@ func (c *ControlPlane) thenRestore(a advice, s *Salvage, condition string) advic
 	return a
 }
 
-// startForRestore returns the advice that starts the kubelets which are stopped after earlier advice. plan refuses a node without one.
-func (c *ControlPlane) startForRestore(earlier advice) (a advice) {
-	for _, n := range c.votersIn(Stopped, NoLeader, Hanging, Damaged, Foreign, NoData) {
+// fixKubelets returns the advice for the kubelets that a restore cannot start, unless earlier advice has it.
+func (c *ControlPlane) fixKubelets(earlier advice) (a advice) {
+	for _, n := range c.keptIn(Stopped, NoLeader, Hanging, Damaged, Foreign, NoData) {
 		r := n.Report
-		mayBeginEmpty := n.State == NoData && !r.waitsForData()
-		if mayBeginEmpty || n.Excluded || !r.Etcd.Runner().ByKubelet() {
-			continue
-		}
-
-		stops := earlier.HasOn(n.Name, decision.StopEtcd, decision.Unlock, decision.StopRestarts)
-		staysOff := r.lacksKubelet() && !earlier.HasOn(n.Name, decision.StartKubelet, decision.FixKubelet)
-		if stops || staysOff {
+		isBroken := r.Etcd.Runner().ByKubelet() && r.kubelet().IsAbsent() && r.whyNoPods().needsFix() && !r.cleared()
+		mayBeginEmpty := (n.State == NoData || r.Data.NoLog) && !r.waitsForData()
+		if isBroken && !mayBeginEmpty && !earlier.HasOn(n.Name, decision.FixKubelet, decision.DisableSwap) {
 			a.Append(n.startKubelet())
 		}
 	}
@@ -178,13 +158,6 @@ func (c *ControlPlane) unlock(s *Salvage) (a advice) {
 		a.On(decision.Unlock, names(c.votersIn(Hanging))...)
 	}
 	return a
-}
-
-// lacksKubelet reports whether the kubelet of a member is stopped. It is false for a member without a log, if its etcd could
-// begin an empty cluster.
-func (r *Report) lacksKubelet() bool {
-	stopped := r.kubelet().IsAbsent() && !r.cleared()
-	return stopped && (!r.Data.NoLog || r.waitsForData())
 }
 
 // causesFirst moves the sentences that are causes to the beginning.

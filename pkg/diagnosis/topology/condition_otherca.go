@@ -3,9 +3,8 @@ package topology
 import "github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 
 // otherCAAdvice explains why a running etcd refuses valid certificates, and what to do.
-const otherCAAdvice = "etcd reads its CA certificate only when it starts. If that was replaced since, restart etcd and the API servers. " +
-	"Members with different CAs do not connect, so the quorum may be lost until most of them have restarted. " +
-	"To save a snapshot first, give the old client certificate and its key to the separate program etcdctl-snapshot-x."
+const otherCAAdvice = "etcd only reads its CA certificate at its start. If that was replaced, restart etcd and the API servers: " +
+	"the quorum may be lost until most members have restarted."
 
 // otherCANote is the condition for the restart.
 const otherCANote = "only when all hosts have the new CA certificate, and certificates that it has signed"

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
@@ -76,18 +75,13 @@ func (c *ControlPlane) mayJoin() []*Node {
 
 // recreate returns the advice that replaces a certificate of etcd by one for its address.
 func (n *Node) recreate(k Certificate) (a advice) {
-	if !n.Report.canSign(k) {
-		return byHand(n.Name, n.Report.recreation(k)...)
+	switch {
+	case n.Report.canSign(k):
+		a.Add(decision.CreateCertificate, n.Name, k.Name)
+	case n.Report.foreign(k):
+		a.Note(fmt.Sprintf("create %s for %s, with the tool that created it, then", k.File, k.LacksHost))
+	default:
+		a.Note(fmt.Sprintf("give %s kubeadm and the key of etcd's CA, so that recover can create %s for %s, then", n.Name, k.File, k.LacksHost))
 	}
-	a.Add(decision.CreateCertificate, n.Name, k.Name)
 	return a
-}
-
-// recreation returns the steps that replace a certificate of etcd, and keep the old one. "kubeadm certs renew" would keep its addresses.
-func (r *Report) recreation(c Certificate) []Step {
-	if r.foreign(c) {
-		return []Step{{Do: DoNote, Arg: fmt.Sprintf("create %s for %s, with the tool that created it, then", c.File, c.LacksHost)}}
-	}
-	hosts := append([]string{c.LacksHost}, c.ExtraHosts...)
-	return commands(r.Setup.NewCertificate(nodesetup.Replacement{Name: c.Name, Member: r.Etcd.Name, Hosts: hosts}))
 }

@@ -11,26 +11,11 @@ import (
 // If etcd gets older data while an API server keeps running, that server keeps the newer objects in its cache, and so do its
 // clients. Only a restart removes them.
 
-const otherClientsNote = "restart the kubelets of all other nodes, and the pods that watch the API"
-
 func (r *Report) staleCache() []problem {
 	if r.APIServer.Stale == "" {
 		return nil
 	}
-	steps := commands(r.restartCommand(nodesetup.APIServerComponent))
-	for _, name := range r.runningControllers() {
-		steps = append(steps, commands(r.restartCommand(name))...)
-	}
-	if !r.Bare() {
-		steps = append(steps, commands(restartKubelet)...)
-	}
-	steps = append(steps, Step{Do: DoNote, Arg: otherClientsNote}, Step{Do: DoStatus})
-	return []problem{{message: "the API server serves outdated objects: " + r.APIServer.Stale, steps: steps}}
-}
-
-// runningControllers returns the controllers that may run on the node.
-func (r *Report) runningControllers() []string {
-	return slices.DeleteFunc(nodesetup.Controllers(), func(name string) bool { return !r.mayRun(name) })
+	return []problem{{message: "the API server serves outdated objects: " + r.APIServer.Stale, steps: byRecover()}}
 }
 
 // reporting returns the nodes and clients that are not left out, and whose report matches.
@@ -50,14 +35,16 @@ func (c *ControlPlane) restartStale() (a advice) {
 		a.Add(decision.RestartComponent, n.Name, nodesetup.APIServerComponent)
 	}
 	for _, n := range c.reporting(func(r *Report) bool { return r.Role.HasAPIServer() }) {
-		for _, name := range n.Report.runningControllers() {
-			a.Add(decision.RestartComponent, n.Name, name)
+		for _, name := range nodesetup.Controllers() {
+			if n.Report.mayRun(name) {
+				a.Add(decision.RestartComponent, n.Name, name)
+			}
 		}
 		if !n.Report.Bare() {
 			a.On(decision.RestartKubelet, n.Name)
 		}
 	}
-	a.Add(decision.Afterwards, "", otherClientsNote)
+	a.Add(decision.Afterwards, "", "restart the kubelets of all other nodes, and the pods that watch the API")
 	a.Then(decision.Status)
 	a.Sayf("The API server on %s has a cache of data that etcd no longer has, as after a manual restore: restart it and its clients.", list(stale))
 	return a

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/dustin/go-humanize"
@@ -20,24 +19,22 @@ import (
 // problem is a problem of a node whose etcd may still serve.
 type problem struct {
 	message   string
-	remedy    string        // start of a sentence for the verdict, which continues with "on NODE"; may be ""
+	remedy    string        // sentence without its period; may be ""
 	publish   bool          // kubeadm-config has to name etcd's data directory
 	dated     bool          // a wrong clock can be the cause
 	steps     []Step        // fix the problem, or show its cause
 	goal      decision.Goal // of the steps
 	sentence  bool          // the message is about etcd itself, or the problem is not urgent
 	component bool          // the component cannot run without etcd
-	restarts  bool          // the steps restart a pod of the control plane, so only one node at a time may take them
 
-	actions []decision.Action // what the steps do, without the node; nil if they are only for the user
+	actions []decision.Action // from which the steps were made, without the node; nil if there are only steps
 	link    bool              // it is a broken link of the chain, so the verdict begins with it
 	alone   bool              // it is only for node status, because the diagnosis of all nodes has a better one
 }
 
 // fixedBy returns a problem that some actions on the node fix.
 func (r *Report) fixedBy(message string, actions ...decision.Action) problem {
-	alone := &ControlPlane{Time: r.Time, Nodes: []Node{{Report: r}}}
-	return problem{message: message, actions: actions, steps: alone.StepsOf(actions...)}
+	return problem{message: message, actions: actions, steps: r.ownSteps(actions)}
 }
 
 // advice returns the problem as a sentence. The sentence starts with but if the problem is not one of
@@ -65,7 +62,7 @@ func (r *Report) noQuotaLeft() []problem {
 	if !r.full() {
 		return nil
 	}
-	return []problem{{message: "the database is full, and etcd refuses all writes" + r.usage(), steps: r.freeSpace(), sentence: true}}
+	return []problem{{message: "the database is full, and etcd refuses all writes" + r.usage(), steps: byRecover(), sentence: true}}
 }
 
 // dataUnread returns a problem if the operating system denies access to the data of etcd.
@@ -148,11 +145,10 @@ func (r *Report) kubeletDown() []problem {
 	case why == kubeletRetrying:
 		return onNode(r.causeClause(why), kubeletLog)
 	case why != 0:
-		return []problem{r.linkFixedBy(r.causeClause(why), (&Node{Report: r}).startKubelet().Actions...)}
+		return []problem{r.linkFixedBy(r.causeClause(why), r.asNode().startKubelet().Actions...)}
 	case !r.Kubelet.Healthy:
-		p := r.fixedBy("the kubelet is failing: "+r.Kubelet.Error, decision.Action{Kind: decision.RestartKubelet}, decision.Action{Kind: decision.FixKubelet})
-		p.steps = commands(kubeletLog)
-		return []problem{p}
+		restart := decision.Action{Kind: decision.RestartKubelet}
+		return []problem{r.fixedBy("the kubelet is failing: "+r.Kubelet.Error, restart, decision.Action{Kind: decision.FixKubelet})}
 	}
 	return nil
 }
@@ -162,7 +158,7 @@ func (r *Report) runtimeDown() []problem {
 		return nil
 	}
 	if r.whyNoPods() == runtimeStopped {
-		return []problem{r.linkFixedBy(r.causeClause(runtimeStopped), (&Node{Report: r}).startKubelet().Actions...)}
+		return []problem{r.linkFixedBy(r.causeClause(runtimeStopped), r.asNode().startKubelet().Actions...)}
 	}
 
 	status := "systemctl status " + cri.Unit(r.Runtime.Endpoint)
@@ -188,7 +184,7 @@ func (c *ControlPlane) findUnhealthy(n *Node) {
 		c.add(Finding{Kind: NodeUnhealthy, Node: n.Name, Message: n.Name + ": its data cannot be read: " + why})
 	}
 	if r.RunsError != "" && r.Root {
-		c.add(Finding{Kind: NodeUnhealthy, Node: n.Name, Message: n.Name + ": its restore journals cannot be read: " + r.RunsError, Command: lookAtRuns})
+		c.addProblem(n, onNode("its restore journals cannot be read: "+r.RunsError, lookAtRuns)[0])
 	}
 
 	problems := slices.Concat(r.problems(), c.brokenLinks(n), c.brokenEndpoint(r))
@@ -197,38 +193,34 @@ func (c *ControlPlane) findUnhealthy(n *Node) {
 	}
 
 	for _, p := range problems {
-		if p.alone || p.component && (!serves || c.inRun(n)) { // the restore keeps the component stopped
-			continue
+		follows := p.component && (!serves || c.inRun(n)) // a restore keeps the component stopped
+		if !p.alone && !follows {
+			c.addProblem(n, c.withRepair(n, p))
 		}
-
-		p = c.withRepair(n, p)
-		for i := range p.steps {
-			if p.steps[i].Arg == defragment || p.steps[i].Do == DoOn {
-				p.steps[i].Node = n.Name
-			}
-		}
-
-		f := Finding{Kind: NodeUnhealthy, Node: n.Name, Message: n.Name + ": " + p.message, remedy: p.remedy, goal: p.goal}
-		if n.Member == nil && n.State == Foreign && !r.Kubelet.Running { // only the verdict knows the order in which such nodes can start
-			p.steps = nil
-			p.actions = nil
-		}
-		for _, a := range p.actions {
-			f.actions = append(f.actions, decision.Action{Kind: a.Kind, Node: n.Name, Arg: a.Arg})
-		}
-		if p.link {
-			f.link = p.message
-		}
-		if len(p.steps) > 0 && p.steps[0].Do == DoOn {
-			f.Command = p.steps[0].Arg
-			if n.isClient() || p.restarts || p.link { // no verdict about a member contains the other steps
-				f.steps = p.steps[1:]
-			}
-		} else {
-			f.steps = p.steps
-		}
-		c.add(f)
 	}
+}
+
+// addProblem adds the finding for a problem of a node.
+func (c *ControlPlane) addProblem(n *Node, p problem) {
+	f := Finding{Kind: NodeUnhealthy, Node: n.Name, Message: n.Name + ": " + p.message, remedy: p.remedy, goal: p.goal}
+	if p.link {
+		f.link = p.message
+	}
+	if n.Member == nil && n.State == Foreign && !n.Report.Kubelet.Running { // only the verdict knows the order in which such nodes can start
+		c.add(f)
+		return
+	}
+
+	for _, a := range p.actions {
+		f.actions = append(f.actions, decision.Action{Kind: a.Kind, Node: n.Name, Arg: a.Arg})
+	}
+	if p.actions == nil {
+		f.actions = byHand(n.Name, p.steps...).Actions
+	}
+	if len(p.steps) > 0 && p.steps[0].Do == DoOn {
+		f.Command = p.steps[0].Arg
+	}
+	c.add(f)
 }
 
 // noSpace is etcd's name for the alarm of a full database.
@@ -256,25 +248,10 @@ func (r *Report) nearlyFull() []problem {
 	}
 	text := fmt.Sprintf("the database has used %d%% of its quota: once that is full, etcd refuses all writes", int(100*r.Data.QuotaUse)) + r.usage()
 	if used := float64(r.Health.DBInUse) / float64(max(1, r.Etcd.Quota)); used == 0 || used > safety.NearlyFull {
-		return []problem{{message: text + ". Raise --quota-backend-bytes, or find the keys that use the space with ls", steps: []Step{{Do: DoSave}}, sentence: true}}
+		return []problem{{message: text + ". Raise --quota-backend-bytes, or find the keys that use the space with ls", sentence: true}}
 	}
-	return []problem{{message: text + ". Defragment it at a quiet time: each member pauses while it is defragmented", steps: []Step{{Do: DoEtcdctl, Arg: defragment}}, sentence: true}}
-}
-
-// The arguments of etcdctl that free space.
-const (
-	compact    = "compact --physical " // and a revision; without --physical, the pages are not free yet
-	defragment = "defrag"              // one member; with --cluster, a member that is down would delay the members after it
-	disarm     = "alarm disarm"
-)
-
-// freeSpace returns the steps that delete the history, return free pages, and allow writes again.
-func (r *Report) freeSpace() []Step {
-	return []Step{
-		{Do: DoEtcdctl, Arg: compact + strconv.FormatInt(r.Revision(), 10)},
-		{Do: DoEtcdctl, Arg: defragment},
-		{Do: DoEtcdctl, Arg: disarm},
-	}
+	defragment := []decision.Action{{Kind: decision.Defragment}}
+	return []problem{{message: text + ". Defragment it at a quiet time, because each member pauses", actions: defragment, steps: byRecover(), sentence: true}}
 }
 
 // restart returns the steps that restart the programs of the control plane on the node.

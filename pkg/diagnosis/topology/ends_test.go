@@ -390,19 +390,33 @@ func (w *world) obey(t *testing.T, c *topology.ControlPlane) (person bool, wrong
 				}
 			}
 		case topology.DoRecover:
-			for _, a := range c.Decision().Actions {
-				if a.Is(decision.RestoreManifest) && w.cure(w.machine(a.Node), "without a manifest") {
-					w.cure(w.machine(a.Node), "stopped")
-				}
+			if w.recover(c.Decision().Actions); w.String() != before {
+				return false, ""
 			}
-			return false, ""
 		case topology.DoFetch, topology.DoSalvage:
 		default:
 			return false, "nobody knows how to " + string(s.Do)
 		}
 	}
 	only := !slices.ContainsFunc(c.Verdict.Steps, func(s topology.Step) bool { return s.Do != topology.DoSave })
-	return only && !strings.Contains(c.Verdict.Message, "Fix the remaining problems"), ""
+	decides := slices.ContainsFunc(c.Findings, func(f topology.Finding) bool {
+		return slices.Contains([]topology.Kind{topology.NodeUnhealthy, topology.KubernetesOther, topology.MembersForgot}, f.Kind)
+	})
+	return only && (decides || !strings.Contains(c.Verdict.Message, "Manual action required")), ""
+}
+
+// recover simulates those actions of recover that have no command of their own.
+func (w *world) recover(actions []decision.Action) {
+	for _, a := range actions {
+		switch {
+		case a.Is(decision.RestoreManifest) && w.cure(w.machine(a.Node), "without a manifest"):
+			w.cure(w.machine(a.Node), "stopped")
+		case a.Is(decision.MarkControlPlane):
+			w.cure(w.machine(a.Node), "without a Node")
+		case a.Is(decision.RestartComponent) && a.Arg == "etcd":
+			w.cure(w.machine(a.Node), "hangs")
+		}
+	}
 }
 
 // stopsEtcd is the beginning of the command that stops a static pod of etcd.
@@ -417,8 +431,6 @@ func (w *world) refused(c *topology.ControlPlane) string {
 		case i < 0 || out:
 		case w.has(i, "reset", "without a manifest"):
 			return n.Name + " has no manifest of etcd"
-		case w.has(i, "no kubelet") && !w.has(i, "empty"): // the etcd of an empty machine could begin another cluster
-			return n.Name + " has no kubelet"
 		}
 	}
 	return ""
@@ -533,10 +545,6 @@ func (w *world) command(i int, text string) (person bool) {
 			if w.cure(j, "gone") {
 				w.fates[j] = []string{"deleted"}
 			}
-		}
-	case strings.Contains(text, "label node"):
-		for _, j := range w.named(text) {
-			w.cure(j, "without a Node")
 		}
 	case strings.HasPrefix(text, "kubeadm certs check-expiration"):
 		return true

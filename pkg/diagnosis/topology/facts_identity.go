@@ -141,16 +141,6 @@ func (c *ControlPlane) kubectlStep(args string) Step {
 	return Step{Do: DoNote, Arg: "with a kubeconfig of this cluster, run kubectl " + args}
 }
 
-// kubectlUntil returns a step like kubectlStep that repeats the command until the kubelet has
-// registered its node.
-func (c *ControlPlane) kubectlUntil(args string) Step {
-	s := c.kubectlStep(args)
-	if s.Do != DoNote {
-		s.Arg = "until " + s.Arg + "; do sleep 1; done"
-	}
-	return s
-}
-
 // findOther adds a finding if the answers of an API server are ignored or doubtful.
 func (c *ControlPlane) findOther(input Input) {
 	const way = "use the --context or --kubeconfig of this cluster"

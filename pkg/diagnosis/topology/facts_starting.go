@@ -39,9 +39,6 @@ func (k *Container) endedBefore(then time.Time) bool {
 // beginning reports whether the kubelet is about to start etcd.
 func (r *Report) beginning() bool { return r.etcdProgram().isBeginning() }
 
-// overlooked reports whether the kubelet has overlooked etcd's manifest.
-func (r *Report) overlooked() bool { return r.etcdProgram().isOverlooked() }
-
 // isBeginning reports whether the kubelet is about to start the component.
 func (p program) isBeginning() bool {
 	waiting, ok := p.unmade()

@@ -51,14 +51,12 @@ type Finding struct {
 	Node    string `json:"node,omitempty"`
 	Message string `json:"message"`
 	Resolve string `json:"resolve,omitempty"` // what the user can do
-	Command string `json:"command,omitempty"` // to run on the node: it fixes the problem, or shows the cause
+	Command string `json:"command,omitempty"` // to run on the node: it fixes the problem, or shows the cause; absent if recover fixes it
 	Blocks  bool   `json:"blocks"`            // no restore can begin before it is resolved
 
-	steps  []Step        // after Command
-	remedy string        // see problem.remedy
-	goal   decision.Goal // of the steps
-
-	actions []decision.Action // replace Command and steps in a decision
+	actions []decision.Action // that fix it
+	goal    decision.Goal     // of the actions
+	remedy  string            // see problem.remedy
 	link    string            // the message without the node, if the finding is a broken link of the chain
 }
 
@@ -439,20 +437,21 @@ func (c *ControlPlane) findNames(n *Node) {
 		sameOrigin := datadir.Origin(k.DataDir) == datadir.Origin(n.Report.Data.Path) // Strays would follow the links of this machine
 		switch {
 		case sameOrigin && c.publishes(n):
-			last.steps = byRecover()
 			last.actions = []decision.Action{{Kind: decision.PublishDataDir, Node: n.Name}}
 		case sameOrigin:
-			last.steps, last.goal = c.agree(n)
+			fix := c.agree(n)
+			last.actions = fix.Actions
+			last.goal = fix.Goal
 		default:
 			last.Resolve = "correct etcd.local.dataDir in kubeadm-config, unless each kubeadm upgrade gets a patch with that directory"
 		}
 	}
 }
 
-// agree returns the steps after which the node and kubeadm's configuration name the same directory. If
+// agree returns the advice after which the node and kubeadm's configuration name the same directory. If
 // other members have their data in the configured directory, the data of this node moves there, which
 // requires a quorum without it.
-func (c *ControlPlane) agree(n *Node) ([]Step, decision.Goal) {
+func (c *ControlPlane) agree(n *Node) (a advice) {
 	var voters, others int
 	right := false
 	for i := range c.Nodes {
@@ -469,16 +468,15 @@ func (c *ControlPlane) agree(n *Node) ([]Step, decision.Goal) {
 
 	switch {
 	case !right || n.Report.Data.WALPath != "":
-		return []Step{
-			{Do: DoNote, Arg: "set etcd.local.dataDir to " + n.Report.Data.Path},
-			c.kubectlStep(editKubeadmConfig),
-		}, decision.ByHand
+		a.Note("set etcd.local.dataDir to " + n.Report.Data.Path)
+		a.Append(byHand("", c.kubectlStep(editKubeadmConfig)))
 	case others >= safety.Majority(voters):
-		return []Step{{Do: DoRejoin, Node: n.Name}}, decision.ToRejoin
+		a.On(decision.Rejoin, n.Name)
+		a.Goal = decision.ToRejoin
+	default:
+		a.Note("join another control-plane node first, so that rejoin can move the data of " + n.Name)
 	}
-	return []Step{{
-		Do: DoNote, Arg: "join another control-plane node first, so that rejoin can move the data of " + n.Name,
-	}}, decision.ByHand
+	return a
 }
 
 // findSameMember finds nodes with the data of the same member, such as a cloned machine.

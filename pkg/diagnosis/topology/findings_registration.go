@@ -10,7 +10,6 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/client-go/kubernetes"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 )
 
@@ -78,8 +77,6 @@ func (c *ControlPlane) findUnregistered(n *Node) {
 		c.addFor(n, Finding{
 			Kind:    nodeUnlabeled,
 			Message: fmt.Sprintf("the Node %s lacks the label %s, as after a failed kubeadm join", n.unlabeled.Name, controlPlaneLabel),
-			remedy:  "Set the control-plane label",
-			steps:   c.markSteps(n),
 			actions: []decision.Action{c.mark(n)},
 		})
 	case n.Report != nil && !n.Report.Bare() && c.stale(n):
@@ -89,16 +86,9 @@ func (c *ControlPlane) findUnregistered(n *Node) {
 		c.addFor(n, Finding{
 			Kind:    NodeUnregistered,
 			Message: fmt.Sprintf("%s is not registered as a node in Kubernetes: its kubelet registers it when it starts", n.Name),
-			Command: restartKubelet,
-			steps:   c.markSteps(n),
 			actions: []decision.Action{{Kind: decision.RestartKubelet, Node: n.Name}, c.mark(n)},
 		})
 	}
-}
-
-// labelNode returns the arguments with which kubectl sets the control-plane label.
-func labelNode(name string) string {
-	return "label node " + hint.Path(name) + " " + controlPlaneLabel + "= --overwrite"
 }
 
 // mark returns the action that makes the Node of a member one of the control plane. The kubelet is not allowed to set that label.
@@ -110,19 +100,4 @@ func (c *ControlPlane) mark(n *Node) decision.Action {
 		a.Arg = decision.WithTaint
 	}
 	return a
-}
-
-// markSteps returns the steps for that action.
-func (c *ControlPlane) markSteps(n *Node) []Step {
-	name := n.Name
-	steps := []Step{c.kubectlUntil(labelNode(name))}
-	if n.unlabeled != nil {
-		name = n.unlabeled.Name
-		steps = []Step{c.kubectlStep(labelNode(name))}
-	}
-
-	if c.mark(n).Arg == decision.WithTaint {
-		steps = append(steps, c.kubectlStep("taint node "+hint.Path(name)+" "+controlPlaneLabel+":NoSchedule --overwrite"))
-	}
-	return steps
 }

@@ -2,7 +2,6 @@ package topology_test
 
 import (
 	"slices"
-	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -10,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes/fake"
 
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
@@ -54,11 +54,9 @@ func TestNodeWithoutLabel(t *testing.T) {
 		if len(plane.Findings) != 1 || plane.Findings[0].Kind != tc.want {
 			t.Errorf("%s: got %+v, want %s", name, plane.Findings, tc.want)
 		}
-		steps := words(plane.Verdict.Steps)
-		for _, want := range []string{"kubectl label node cp2 " + role + "=", "kubectl taint node cp2 " + role + ":NoSchedule"} {
-			if !slices.ContainsFunc(steps, func(step string) bool { return strings.Contains(step, want) }) {
-				t.Errorf("%s: no %q in %q", name, want, steps)
-			}
+		want := decision.Action{Kind: decision.MarkControlPlane, Node: "cp2", Arg: decision.WithTaint}
+		if got := plane.Decision().Actions; !slices.Contains(got, want) {
+			t.Errorf("%s: no %v in %v", name, want, got)
 		}
 	}
 }

@@ -104,7 +104,7 @@ func compare(whole, v topology.Verdict) string {
 	if v.State != topology.StateUnknown && v.State != whole.State && !slices.Contains(vague[v.State], whole.State) && !silent {
 		return "another disaster"
 	}
-	if strings.Contains(whole.Message, "their data differs") { // the difference is only found if all members answer
+	if strings.Contains(whole.Message, "The data of the members differs") { // the difference is only found if all members answer
 		return ""
 	}
 	for _, s := range v.Steps {

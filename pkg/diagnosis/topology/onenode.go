@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/host/layout"
 )
 
@@ -28,6 +28,18 @@ func commands(texts ...string) (steps []Step) {
 		steps = append(steps, Step{Do: DoOn, Arg: text})
 	}
 	return steps
+}
+
+// asNode returns a node without a name that has only this report.
+func (r *Report) asNode() *Node { return &Node{Report: r} }
+
+// ownSteps returns the steps for actions on this node. If recover carries out the first one, it also prints what remains.
+func (r *Report) ownSteps(actions []decision.Action) []Step {
+	if len(actions) > 0 && automatic(actions[0]) {
+		return byRecover()
+	}
+	alone := &ControlPlane{Time: r.Time, Nodes: []Node{{Report: r}}}
+	return append(alone.StepsOf(actions...), Step{Do: DoStatus})
 }
 
 // Judge returns the advice for the first condition that applies.
@@ -118,18 +130,21 @@ func (j nodeJudge) state() string {
 // noManifest applies to an etcd without a valid manifest.
 func (j nodeJudge) noManifest() (Advice, bool) {
 	why := j.Etcd.Error
-	switch {
-	case why == "":
+	if why == "" {
 		return Advice{}, false
-	case j.Data.InUse || j.etcd().IsKnown():
-		return advise(j.state(), fmt.Sprintf("etcd is running with the data in %s, but there is a problem with its manifest: %s", j.Data.Path, why), j.mend()...)
-	case j.Data.Unread:
-		return advise(StateUnknown, fmt.Sprintf("etcd has no manifest: %s. It is not known whether it runs, because its data cannot be read: %s", why, cmp.Or(j.Data.Error, j.Data.DatabaseError)), j.mend()...)
-	case j.Data.ConsistentIndex > 0:
-		return advise(StateDown, fmt.Sprintf("etcd is down and has no manifest: %s. Its data can be read, at revision %d, in %s%s.", why, j.Data.Revision, j.Data.Path, j.others()),
-			append(j.mend(), Step{Do: DoNote, Arg: "only if there is no manifest"}, salvageHere(""))...)
 	}
-	return advise(StateDown, fmt.Sprintf("etcd is down and has no manifest: %s", why), j.mend()...)
+
+	steps := j.ownSteps(j.asNode().restoreManifest().Actions)
+	switch {
+	case j.Data.InUse || j.etcd().IsKnown():
+		return advise(j.state(), fmt.Sprintf("etcd is running with the data in %s, but there is a problem with its manifest: %s", j.Data.Path, why), steps...)
+	case j.Data.Unread:
+		return advise(StateUnknown, fmt.Sprintf("etcd has no manifest: %s. It is not known whether it runs, because its data cannot be read: %s", why, cmp.Or(j.Data.Error, j.Data.DatabaseError)), steps...)
+	case j.Data.ConsistentIndex > 0:
+		return advise(StateDown, fmt.Sprintf("etcd is down and has no manifest: %s. Its data can be read, at revision %d, in %s.%s", why, j.Data.Revision, j.Data.Path, j.directorySentences()),
+			append(steps, Step{Do: DoNote, Arg: "only if there is no manifest"}, salvageHere(""))...)
+	}
+	return advise(StateDown, fmt.Sprintf("etcd is down and has no manifest: %s", why), steps...)
 }
 
 // lost applies to an etcd that serves without the cluster's data. Only the reports of all nodes show
@@ -146,18 +161,6 @@ func (j nodeJudge) lost() (Advice, bool) {
 		}
 	}
 	return advise(StateLost, how+"."+j.directorySentences()+j.searchResult()+" Check whether the other members still have the data.", commands(hint.Plugin("status").String())...)
-}
-
-// others lists the other directories that may contain the current data.
-func (j nodeJudge) others() string {
-	var all []string
-	for _, o := range j.Data.Others {
-		all = append(all, fmt.Sprintf("%s at revision %d", o.Path, o.Revision))
-	}
-	if len(all) == 0 {
-		return ""
-	}
-	return ", where etcd wrote last; there is also " + notation.List(all)
 }
 
 // salvageHere returns the step that makes a snapshot from the data of the node.
@@ -205,7 +208,7 @@ func (j nodeJudge) needsRestore(message string) (Advice, bool) {
 	var steps []Step
 	if len(j.Directories()) > 0 {
 		message = strings.TrimSuffix(message, ".") + "." + j.directorySentences() + " That data may be newer than your backup."
-		steps = append(commands(hint.Plugin("recover").String()), Step{Do: DoNote, Arg: "or, if you do not need that data"})
+		steps = append(byRecover(), Step{Do: DoNote, Arg: "or, if you do not need that data"})
 	}
 	if searched := j.searchResult(); searched != "" {
 		message = strings.TrimSuffix(message, ".") + "." + searched

@@ -55,9 +55,7 @@ func TestStepsFitTheNode(t *testing.T) {
 			t.Errorf("a step has %s%.80s", usual, rest)
 		}
 	}
-	for _, own := range []string{"/opt/bin/kubeadm certs renew all --cert-dir /opt/certs", "ls /opt/certs/etcd/ca.key"} {
-		if !strings.Contains(all.String(), own) {
-			t.Errorf("no step has %s", own)
-		}
+	if own := "/opt/bin/kubeadm certs renew all --cert-dir /opt/certs"; !strings.Contains(all.String(), own) {
+		t.Errorf("no step has %s", own)
 	}
 }

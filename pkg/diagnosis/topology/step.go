@@ -27,7 +27,7 @@ const (
 	DoElsewhere Do = "elsewhere" // Arg is a command for other hosts
 	DoLogin     Do = "login"     // to Node by hand, which shows why it cannot be asked
 	DoStop      Do = "stop"      // keeps the pods of a StatefulSet from starting
-	DoRecover   Do = "recover"   // carries out actions that have no command of their own
+	DoRecover   Do = "recover"   // carries out actions of the decision
 	DoLeaveOut  Do = "leave out" // shows how to restore without nodes that are gone permanently
 )
 

@@ -30,7 +30,7 @@ type Verdict struct {
 	Serving   int      `json:"serving"`
 	Salvage   *Salvage `json:"salvage,omitempty"` // if no quorum serves
 	Snapshots []Loss   `json:"snapshots"`
-	Steps     []Step   `json:"-"`
+	Steps     []Step   `json:"-"` // for a user without recover; see remedy.Steps
 
 	// If the steps have a restore: the other sources that the nodes know.
 	Archive string `json:"-"` // URL, with the moment before an empty cluster began

@@ -59,14 +59,18 @@ func TestVerdict(t *testing.T) {
 		},
 		"one that fails to start": {
 			three(on(1, stopped(4, 900))), topology.StateDegraded, "On cp2, etcd is not running",
-			[]topology.Step{{Do: topology.DoOn, Node: "cp2", Arg: "tail -n 30 /var/log/pods/kube-system_*/etcd/*.log || journalctl -u kubelet -n 50"}},
+			[]topology.Step{
+				{Do: topology.DoOn, Node: "cp2", Arg: "systemctl restart kubelet"},
+				{Do: topology.DoOn, Node: "cp2", Arg: "tail -n 30 /var/log/pods/kube-system_*/etcd/*.log || journalctl -u kubelet -n 50"},
+				{Do: topology.DoStatus},
+			},
 		},
 		"one hangs": {
 			three(on(1, func(r *topology.Report) {
 				r.Health = topology.Health{Error: "deadline exceeded", Reason: reason.NoAnswer}
 			})), topology.StateDegraded, "etcd on cp2 is running, but does not answer",
 			[]topology.Step{
-				{Do: topology.DoOn, Node: "cp2", Arg: "grep -lsF -e etcd-01234567 /proc/[0-9]*/cgroup | cut -d/ -f3 | xargs -r kill -9"},
+				{Do: topology.DoRecover},
 				{Do: topology.DoOn, Node: "cp2", Arg: "tail -n 30 /var/log/pods/kube-system_*/etcd/*.log || journalctl -u kubelet -n 50"},
 			},
 		},
@@ -89,15 +93,15 @@ func TestVerdict(t *testing.T) {
 		},
 		"no member, and no etcd": {
 			three(leftOut, on(2, func(r *topology.Report) { topologytest.External(r) })), topology.StateDegraded,
-			"2 of 2 members healthy: no restore needed. Fix the remaining problems.",
+			"Manual action required: ",
 			[]topology.Step{{Do: topology.DoSave}},
 		},
 		"kubeadm's configuration has the directory before a restore": {
-			three(func(input *topology.Input) { input.Kubernetes.DataDir = "/var/lib/etcd-restored-20200101T000000Z-aaaa" }), topology.StateDegraded, "Fix the remaining problems.",
+			three(func(input *topology.Input) { input.Kubernetes.DataDir = "/var/lib/etcd-restored-20200101T000000Z-aaaa" }), topology.StateDegraded, "kubeadm-config has the etcd data directory",
 			[]topology.Step{{Do: topology.DoRecover}},
 		},
 		"one node has the directory of a restore, and the others that of kubeadm's configuration": {
-			three(on(1, func(r *topology.Report) { r.Data.Path = "/var/lib/etcd-restored-20200101T000000Z-aaaa" })), topology.StateDegraded, "Fix the remaining problems.",
+			three(on(1, func(r *topology.Report) { r.Data.Path = "/var/lib/etcd-restored-20200101T000000Z-aaaa" })), topology.StateDegraded, "kubeadm-config has the etcd data directory",
 			[]topology.Step{{Do: topology.DoRejoin, Node: "cp2"}},
 		},
 		"one of two has it, and nothing goes on without the other": {
@@ -105,7 +109,7 @@ func TestVerdict(t *testing.T) {
 				input := topologytest.Input("cp1", "cp2")
 				on(1, func(r *topology.Report) { r.Data.Path = "/var/lib/etcd-restored-20200101T000000Z-aaaa" })(&input)
 				return input
-			}(), topology.StateDegraded, "Fix the remaining problems.",
+			}(), topology.StateDegraded, "kubeadm-config has the etcd data directory",
 			[]topology.Step{{Do: topology.DoNote, Arg: "join another control-plane node first, so that rejoin can move the data of cp2"}},
 		},
 		"a patch of kubeadm has another directory": {
@@ -149,10 +153,10 @@ func TestVerdict(t *testing.T) {
 			"1 of 3 members running: quorum lost. cp3 has revision 48211, but the data on cp3 may lack writes that only cp1 and cp2 had.",
 			[]topology.Step{{Do: topology.DoSave}, {Do: topology.DoPlan}},
 		},
-		"one left, without the kubelet that a restore needs": {
+		"one left, without the kubelet, which a restore starts": {
 			three(apiDown, on(0, topologytest.Destroyed), on(1, topologytest.Destroyed), on(2, stopped(4, 900), func(r *topology.Report) { r.Kubelet.Running = false })),
 			topology.StateDown, "the data on cp3 may lack writes",
-			[]topology.Step{{Do: topology.DoSave}, {Do: topology.DoOn, Node: "cp3", Arg: "systemctl start kubelet"}, {Do: topology.DoPlan}},
+			[]topology.Step{{Do: topology.DoSave}, {Do: topology.DoPlan}},
 		},
 		"one damaged left": {
 			three(apiDown, on(0, topologytest.Destroyed), on(1, topologytest.Destroyed), on(2, topologytest.Damaged)), topology.StateDown,

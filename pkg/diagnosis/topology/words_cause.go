@@ -3,7 +3,6 @@ package topology
 import (
 	"cmp"
 	"path"
-	"slices"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
@@ -119,14 +118,14 @@ func (r *Report) fixKubelet() []Step {
 	runtime := cri.Unit(r.Runtime.Endpoint)
 	switch r.whyNoPods() {
 	case runtimeMasked:
-		return commands("systemctl unmask "+runtime, "systemctl restart "+runtime, restartKubelet)
+		return commands("systemctl unmask " + runtime)
 	case runtimeCrashing:
 		return fixThen("journalctl -n 50 -u "+runtime, "fix the error of "+runtime, reloadUnits, "systemctl restart "+runtime, restartKubelet)
 	case runtimeSilent:
 		const fix = "enable the runtime's CRI plugin (containerd: disabled_plugins), or correct the kubelet's containerRuntimeEndpoint"
 		return fixThen("journalctl -n 50 -u "+runtime, fix, "systemctl restart "+runtime, restartKubelet)
 	case kubeletMasked:
-		return commands(append([]string{"systemctl unmask kubelet"}, r.startKubelet()...)...)
+		return commands("systemctl unmask kubelet") // recover starts it then
 	}
 	return fixThen(kubeletLog, "fix the kubelet's error", reloadUnits, restartKubelet)
 }
@@ -136,7 +135,7 @@ func (p program) fix() []Step {
 	own := p.facts()
 	switch p.whyDown() {
 	case unitMasked:
-		return commands(append([]string{"systemctl unmask " + hint.Path(p.settings())}, p.retry()...)...)
+		return commands("systemctl unmask " + hint.Path(p.settings()))
 	case imageTooOld:
 		return p.edit("go back to etcd " + p.failure().DataVersion)
 	case imageMissing:
@@ -151,11 +150,12 @@ func (p program) fix() []Step {
 	case portInUse:
 		return fixThen("ss -ltnp", "stop that program, or move it to another port", p.retry()...)
 	case fileMissing:
-		return p.replaceFile(p.missedFile())
+		file := p.missedFile()
+		return fixThen("ls -la "+hint.Path(path.Dir(file)), "put "+path.Base(file)+" back, or correct its flag in "+p.settings(), p.retry()...)
 	case fileNotMounted:
 		return p.edit("add a hostPath volume and a volumeMount for " + own.NotMounted[0])
 	case memberRemoved:
-		return []Step{{Do: DoNote, Arg: "with all nodes, so that this one can rejoin"}, {Do: DoElsewhere, Arg: hint.Plugin("recover").String()}}
+		return byRecover()
 	case programDamaged:
 		if p.runner(p.name).BySystemd() {
 			return p.edit("install the program in ExecStart again, with the same version")
@@ -206,27 +206,4 @@ func (p program) settings() string {
 		return by.Name()
 	}
 	return p.Manifests.Path + "/" + cmp.Or(p.component(p.name).File, p.name+".yaml")
-}
-
-// replaceFile returns the steps for a missing file that the component's flags name. kubeadm can create etcd's certificates again.
-func (p program) replaceFile(file string) []Step {
-	r := p.Report
-	missing := r.failure().Missing
-	for name, urls := range map[string][]string{peerCertificate: r.Etcd.PeerURLs, serverCertificate: r.Etcd.ClientURLs} {
-		own := r.Setup.KubeadmCertificate(name)
-		isOwn := file == own.Cert || file == own.Key
-		if !isOwn || !r.Etcd.Runner().LikeKubeadm() || slices.Contains(missing, own.CA) || len(urls) == 0 {
-			continue
-		}
-
-		create := r.Setup.NewCertificate(nodesetup.Replacement{
-			Name:   name,
-			Member: r.Etcd.Name,
-			Hosts:  []string{hostOf(urls[0])},
-			NoCert: slices.Contains(missing, own.Cert),
-			NoKey:  slices.Contains(missing, own.Key),
-		})
-		return commands(append([]string{create}, p.retry()...)...)
-	}
-	return fixThen("ls -la "+hint.Path(path.Dir(file)), "put "+path.Base(file)+" back, or correct its flag in "+p.settings(), p.retry()...)
 }

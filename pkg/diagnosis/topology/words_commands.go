@@ -11,7 +11,6 @@ import (
 
 const (
 	kubeletLog     = "journalctl -u kubelet -n 50"
-	startKubelet   = nodesetup.StartKubelet
 	restartKubelet = "systemctl restart kubelet"
 	reloadUnits    = "systemctl daemon-reload"
 )
@@ -31,40 +30,12 @@ func (r *Report) logs(component string) string {
 	return kubeletLog
 }
 
-// wakeEtcd returns the command that starts etcd, or shows why it does not run.
-func (r *Report) wakeEtcd() string {
-	if start := r.Etcd.Runner().Command(nodesetup.StartNoWait); start != "" {
-		return start + "; " + r.logs("etcd") // the unit may wait for other units
-	}
-	if r.overlooked() {
-		return restartKubelet
-	}
-	return r.logs("etcd")
-}
-
-// startKubelet returns the commands that start the kubelet, and first the container runtime if it is
-// down.
-func (r *Report) startKubelet() []string { return append(r.startRuntime(), r.kubeletStart()) }
-
 // kubeletStart returns the command that starts the kubelet, also at the next boot.
 func (r *Report) kubeletStart() string {
 	if r.needsEnabling() {
 		return "systemctl enable --now kubelet"
 	}
-	return startKubelet
-}
-
-// startRuntime returns the command that starts the container runtime, if it is down.
-func (r *Report) startRuntime() []string {
-	if r.Runtime.Error == "" {
-		return nil
-	}
-
-	unit := cri.Unit(r.Runtime.Endpoint)
-	if runtime := r.failure().Runtime; runtime.IsStopped() && runtime.IsDisabled() && !r.Setup.InstalledBy(nodesetup.Minikube) {
-		return []string{"systemctl enable --now " + unit}
-	}
-	return []string{"systemctl restart " + unit}
+	return nodesetup.StartKubelet
 }
 
 // shortID is the length at which the ID of a container is unique.
@@ -95,14 +66,8 @@ func (r *Report) restartContainers(components ...string) string {
 	return cmp.Or(r.killContainers(components...), restartKubelet)
 }
 
-// restartCommand returns the command that restarts a component immediately. After SIGTERM, an API server would serve its open
-// watches for another minute.
-func (r *Report) restartCommand(component string) string {
-	return cmp.Or(r.runner(component).Command(nodesetup.RestartNoWait), r.restartContainers(component))
-}
-
 // stopEtcd returns the command that stops a member until its unit or its kubelet is started.
 func (r *Report) stopEtcd() string {
-	stopPod := strings.TrimSuffix(stopKubelet+"; "+r.killContainers("etcd"), "; ")
+	stopPod := strings.TrimSuffix(nodesetup.StopKubelet+"; "+r.killContainers("etcd"), "; ")
 	return cmp.Or(r.Etcd.Runner().Command(nodesetup.Stop), stopPod)
 }

@@ -22,12 +22,12 @@ func inOneSentence(lead string, a advice) advice {
 	return a
 }
 
-// inSentences makes a sentence of each reason of advice that is a clause. "etcd" and the names of nodes keep their case.
+// inSentences makes a sentence of each reason of advice that is a clause. The names of programs and nodes keep their case.
 func (c *ControlPlane) inSentences(a advice) advice {
 	var sentences []string
 	for _, text := range a.Reasons {
 		first, _, _ := strings.Cut(text, " ")
-		if first != "etcd" && c.Node(strings.TrimSuffix(first, ",")) == nil {
+		if first != "etcd" && first != "kubeadm-config" && c.Node(strings.TrimRight(first, ",:")) == nil {
 			text = strings.ToUpper(text[:1]) + text[1:]
 		}
 		sentences = append(sentences, strings.TrimSuffix(text, ".")+".")

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -10,19 +11,22 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+	"github.com/etcd-restore/etcd-restore/pkg/host/cri"
 )
 
 // StepsOf returns the steps with which the user carries out actions of the decision.
 func (c *ControlPlane) StepsOf(actions ...decision.Action) (steps []Step) {
 	for _, a := range actions {
-		followsRecover := len(steps) > 0 && steps[len(steps)-1].Do == DoRecover
-		next := c.stepsOf(a)
-		if followsRecover && (slices.Equal(next, byRecover()) || a.Is(decision.RestartKubelet, decision.RestartComponent, decision.Status)) {
-			continue // recover does that, too
-		}
-		steps = append(steps, next...)
+		steps = append(steps, c.stepsOf(a)...)
 	}
-	return steps
+	return slices.Compact(steps)
+}
+
+// automatic reports whether recover carries out an action, unless a guard refuses it.
+func automatic(a decision.Action) bool {
+	return a.Is(decision.Starts()...) || a.Is(decision.StartUnit, decision.PullImage, decision.MarkControlPlane, decision.ReplaceEvents,
+		decision.RenewCertificates, decision.CreateCertificate, decision.RestoreManifest, decision.RevertManifest, decision.MoveStray,
+		decision.SetFlag, decision.SetDataDir, decision.ChangeAddress, decision.PublishDataDir, decision.PublishAddress)
 }
 
 // byRecover returns the steps for actions that only recover carries out.
@@ -30,8 +34,11 @@ func byRecover() []Step { return []Step{{Do: DoRecover}} }
 
 func (c *ControlPlane) stepsOf(a decision.Action) []Step {
 	n := c.Node(a.Node)
-	if texts := c.commandsOf(a, n); texts != nil {
-		return onThis(a.Node, commands(texts...))
+	if command := c.commandOf(a, n); command != "" || a.Is(decision.ShowLog) { // only the workstation knows how to read the log of a pod
+		return []Step{{DoOn, a.Node, command}}
+	}
+	if automatic(a) {
+		return byRecover()
 	}
 
 	switch a.Kind {
@@ -44,21 +51,14 @@ func (c *ControlPlane) stepsOf(a decision.Action) []Step {
 		return onThis(a.Node, n.Report.fixKubelet())
 	case decision.FixEtcd:
 		return onThis(a.Node, n.Report.etcdProgram().fix())
-	case decision.FixProgram, decision.PullImage:
+	case decision.FixProgram:
 		return onThis(a.Node, n.Report.program(a.Arg).fix())
-	case decision.RenewCertificates, decision.CreateCertificate, decision.RestoreManifest, decision.RevertManifest, decision.MoveStray,
-		decision.SetFlag, decision.SetDataDir, decision.ChangeAddress, decision.PublishDataDir, decision.PublishAddress, decision.GiveData:
-		return byRecover()
-	case decision.EndLeftover, decision.ReplaceEvents: // the next action has the steps
-		return nil
-	case decision.MarkControlPlane:
-		return c.markSteps(n)
 	case decision.Compact:
-		return []Step{{Do: DoEtcdctl, Arg: compact + a.Arg}}
+		return []Step{{Do: DoEtcdctl, Arg: "compact --physical " + a.Arg}} // otherwise the pages are not free yet
 	case decision.Defragment:
-		return []Step{{DoEtcdctl, a.Node, defragment}}
+		return []Step{{DoEtcdctl, a.Node, "defrag"}} // with --cluster, a member that is down would delay the others
 	case decision.Disarm:
-		return []Step{{Do: DoEtcdctl, Arg: disarm}}
+		return []Step{{Do: DoEtcdctl, Arg: "alarm disarm"}}
 	case decision.PublishPeerURL:
 		return []Step{memberUpdate(n, n.Member.PeerURLs), {Do: DoStatus}}
 	case decision.KeepCopy:
@@ -89,37 +89,30 @@ func onThis(node string, steps []Step) []Step {
 	return steps
 }
 
-// commandsOf returns the commands of an action that only consists of commands on its node. Otherwise it returns nil.
-func (c *ControlPlane) commandsOf(a decision.Action, n *Node) []string {
+// commandOf returns the one command of an action on its node, or "". The starts and stops have one, because the user's own steps
+// can need them where recover refuses.
+func (c *ControlPlane) commandOf(a decision.Action, n *Node) string {
 	switch a.Kind {
 	case decision.ShowLog:
-		return []string{n.Report.logs(a.Arg)}
+		return n.Report.logs(a.Arg)
 	case decision.ShowDiskUse:
-		return []string{largest(n.Report.fullDisk())}
+		return largest(n.Report.fullDisk())
 	case decision.ShowData:
-		return []string{"ls -la " + hint.Path(n.Report.Data.Path)}
+		return "ls -la " + hint.Path(n.Report.Data.Path)
 	case decision.StartRuntime:
-		return n.Report.startRuntime()
+		return "systemctl restart " + cri.Unit(n.Report.Runtime.Endpoint)
 	case decision.StartKubelet:
-		return []string{n.Report.kubeletStart()}
+		return n.Report.kubeletStart()
 	case decision.RestartKubelet:
-		return []string{restartKubelet}
-	case decision.RestartComponent:
-		return []string{n.Report.restartCommand(a.Arg)}
-	case decision.StartUnit:
-		return []string{"systemctl enable --now " + hint.Path(a.Arg)}
-	case decision.DisableSwap:
-		return []string{"swapoff -a", `sed -i.bak -E '/^[^#]\S*\s+\S+\s+swap\s/s/^/# /' /etc/fstab`, restartKubelet}
-	case decision.SetHostname:
-		return []string{fmt.Sprintf("hostnamectl set-hostname %[1]s || hostname %[1]s; %s", hint.Path(n.Report.Kubelet.FormerHostname), restartKubelet)}
+		return restartKubelet
 	case decision.StartEtcd:
-		return []string{n.Report.wakeEtcd()}
+		return cmp.Or(n.Report.Etcd.Runner().Command(nodesetup.StartNoWait), restartKubelet)
 	case decision.StopEtcd, decision.Unlock:
-		return []string{n.Report.stopEtcd()}
+		return n.Report.stopEtcd()
 	case decision.MoveAside:
-		return []string{n.Report.moveAside(c.Time)}
+		return n.Report.moveAside(c.Time)
 	}
-	return nil
+	return ""
 }
 
 // moveAside returns the command that leaves the member without data.

@@ -20,7 +20,7 @@ var (
 	hintsAtQuota   = regexp.MustCompile(`hint: raise --quota-backend-bytes`)
 	lossLine       = regexp.MustCompile(`(?mi)^ +(?:loses|data loss):? +(\w+)`)
 	noLoss         = regexp.MustCompile(`(?i)^(nothing|none|no)$`)
-	reminder       = regexp.MustCompile(`(?m)^(waiting|cp\d +\S+ ) [0-9m]+s\b.*\n`) // only a slow machine prints these
+	reminder       = regexp.MustCompile(`(?m)^(waiting for .* \(|cp\d +\S+  )[0-9m]+s\b.*\n`) // only a slow machine prints these
 	timestamp      = regexp.MustCompile(`\d{8}T\d{6}Z`)
 	lacksBackup    = regexp.MustCompile(`(?i)snapshot|backup`)
 	lostRestore    = regexp.MustCompile(`recover has no fix.*but the restore was to create`)

@@ -60,7 +60,7 @@ func (c *programCopies) Sent(node string, done, size int64) {
 	if len(c.parts) == 0 {
 		c.size = size
 		c.shown = 0
-		c.reporter.Start("the program to each node", size)
+		c.reporter.Start("copying the program", size)
 	}
 
 	c.parts[node] = float64(done) / float64(size)

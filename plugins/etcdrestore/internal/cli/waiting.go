@@ -25,7 +25,7 @@ func (o *ClusterOptions) Waiting(what string) (over func()) {
 			case <-stop:
 				return
 			case <-timer.C:
-				o.Note(fmt.Sprintf("waiting %s for %s", output.Seconds(time.Since(begun)), what))
+				o.Note(fmt.Sprintf("waiting for %s (%s so far)", what, output.Seconds(time.Since(begun))))
 				timer.Reset(Reminder)
 			}
 		}

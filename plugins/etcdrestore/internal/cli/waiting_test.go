@@ -41,7 +41,7 @@ func TestNoSilence(t *testing.T) {
 		begin func(o *ClusterOptions) (over func())
 		want  string
 	}{
-		"anything": {func(o *ClusterOptions) func() { return o.Waiting("the nodes") }, "waiting 4s for the nodes"},
+		"anything": {func(o *ClusterOptions) func() { return o.Waiting("the nodes") }, "waiting for the nodes (4s so far)"},
 		"a restore of a control plane": {func(o *ClusterOptions) func() {
 			c := o.NewRunProgress("run", []string{"cp1", "cp2"})
 			c.Phase("restore")

@@ -14,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/archivers"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	helperpod "github.com/etcd-restore/etcd-restore/pkg/link/pod"
 	"github.com/etcd-restore/etcd-restore/pkg/link/ssh"
@@ -25,6 +26,7 @@ import (
 type advice struct {
 	*cli.ClusterOptions
 	members string        // value of --members
+	source  string        // argument of recover; "" if it needs none
 	again   *hint.Command // asks the nodes again; nil is status
 }
 
@@ -34,14 +36,46 @@ func (o advice) look(flags string) string {
 }
 
 // recover returns the command that carries out the actions of the diagnosis.
-func (o advice) recover() hint.Command { return *cmp.Or(o.again, new(hint.Plugin("recover"))) }
+func (o advice) recover(plane *topology.ControlPlane) hint.Command {
+	if o.again != nil {
+		return *o.again
+	}
 
-// Commands converts the steps of the verdict to commands that the user can paste.
-func (o advice) Commands(plane *topology.ControlPlane) []string {
-	return o.CommandsFor(plane, plane.Verdict.Steps)
+	var excluded []string
+	for _, n := range plane.Nodes {
+		if n.Excluded {
+			excluded = append(excluded, n.Name)
+		}
+	}
+	return hint.Plugin("recover", o.source).List("exclude-node", excluded)
 }
 
-// CommandsFor is like Commands for other steps.
+// Commands returns the next steps as commands that the user can paste. It prints no shell for what recover does.
+func (o advice) Commands(plane *topology.ControlPlane) []string {
+	if o.StatefulSet.Target != "" { // recover has no actions on pods
+		return o.CommandsFor(plane, plane.Verdict.Steps)
+	}
+
+	recoverCommand := o.recover(plane).For(o)
+	if remedy.Choose(plane, false).ReplacesSteps() && o.members == "" {
+		return []string{recoverCommand}
+	}
+	if without := remedy.RestoreWithout(plane); without != nil && without.NeedsShell && o.members == "" {
+		return append(o.beforeRestore(plane, without), recoverCommand)
+	}
+	return o.CommandsFor(plane, remedy.Steps(plane, plane.Decision().Actions))
+}
+
+// beforeRestore returns the commands and the condition that precede a restore without some nodes.
+func (o advice) beforeRestore(plane *topology.ControlPlane, without *remedy.Without, tried ...*remedy.Action) []string {
+	steps := o.CommandsFor(plane, remedy.Steps(plane, without.First, tried...))
+	if len(without.Destroyed) > 0 {
+		steps = append(steps, destroyedCondition(plane, without.Destroyed))
+	}
+	return steps
+}
+
+// CommandsFor converts steps to commands that the user can paste.
 func (o advice) CommandsFor(plane *topology.ControlPlane, steps []topology.Step) []string {
 	return targetOf(o.ClusterOptions).commands(o, plane, steps)
 }
@@ -63,7 +97,7 @@ func (onHosts) commands(o advice, plane *topology.ControlPlane, steps []topology
 		return append(slices.DeleteFunc(all, func(c string) bool { return c == "" }), o.status(plane))
 	}
 
-	repeatsRecover := func(a, b string) bool { return a == b && a == o.recover().For(o) }
+	repeatsRecover := func(a, b string) bool { return a == b && a == o.recover(plane).For(o) }
 	return slices.CompactFunc(o.steps(plane, steps, o.command), repeatsRecover)
 }
 
@@ -124,9 +158,9 @@ func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved str
 	case topology.DoAsk:
 		return o.askHosts(plane, s)
 	case topology.DoRecover:
-		return o.recover().For(o)
+		return o.recover(plane).For(o)
 	case topology.DoRemove:
-		return o.removal(plane.Node(s.Node))
+		return o.removal(plane, plane.Node(s.Node))
 	case topology.DoEtcdctl:
 		return o.etcdctl(plane, s.Node, s.Arg)
 	}
@@ -260,11 +294,11 @@ func asRoot(command string) string {
 }
 
 // removal returns the command that removes the member of a node.
-func (o advice) removal(n *topology.Node) string {
+func (o advice) removal(plane *topology.ControlPlane, n *topology.Node) string {
 	if n.Asserted() {
-		return o.recover().For(o)
+		return o.recover(plane).For(o)
 	}
-	return o.recover().Flag("assert-destroyed", n.MemberName()).For(o)
+	return o.recover(plane).Flag("assert-destroyed", n.MemberName()).For(o)
 }
 
 // etcdctl returns the command that runs etcdctl in the pod of a serving member, or of the given node. Without such a pod, it
@@ -272,7 +306,7 @@ func (o advice) removal(n *topology.Node) string {
 func (o advice) etcdctl(plane *topology.ControlPlane, node, args string) string {
 	k := plane.Kubernetes
 	if k == nil || k.Unproven {
-		return o.recover().For(o)
+		return o.recover(plane).For(o)
 	}
 
 	for _, pod := range k.Pods {
@@ -281,7 +315,7 @@ func (o advice) etcdctl(plane *topology.ControlPlane, node, args string) string 
 			return o.Kubectl("-n kube-system exec " + output.Quote(pod.Name) + " -- " + setupOf(n).Etcdctl(args))
 		}
 	}
-	return o.recover().For(o)
+	return o.recover(plane).For(o)
 }
 
 // setupOf returns the setup of a node, or nil if the node has not reported one.

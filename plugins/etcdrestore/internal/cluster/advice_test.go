@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
@@ -111,14 +112,38 @@ func TestAdviceForWaitingEtcd(t *testing.T) {
 	t.Parallel()
 	plane, o := advise(t, topologytest.Situation(t, 3, "cp1 hangs, cp2 cp3 damaged, no API"), topology.Choice{})
 	o.SSHSudo = true
-	got := advice{ClusterOptions: &o.ClusterOptions}.Commands(plane)
+	got := advice{ClusterOptions: &o.ClusterOptions}.CommandsFor(plane, plane.Verdict.Steps)
 	want := []string{
 		"ssh 10.0.0.1 " + output.Quote("sudo sh -c 'systemctl stop kubelet; grep -lsF -e etcd-01234567 /proc/[0-9]*/cgroup | cut -d/ -f3 | xargs -r kill -9'"),
 		o.Command("save " + snapshotName(plane) + " --tail include"),
-		"ssh 10.0.0.1 sudo systemctl start kubelet",
 		o.Command("plan " + snapshotName(plane)),
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q\nwant %q", got, want)
+	}
+}
+
+// TestNoShellForActions checks that status names recover for what recover does, and says why where a guard refuses.
+func TestNoShellForActions(t *testing.T) {
+	t.Parallel()
+	const recoverCommand = cli.Plugin + " recover --"
+	for situation, want := range map[string][]string{ // beginnings of the steps
+		"cp3 stopped, cp3 no kubelet":        {recoverCommand},
+		"cp3 empty, cp3 no kubelet":          {recoverCommand},
+		"cp3 hangs":                          {recoverCommand},
+		"cp3 without a Node":                 {recoverCommand},
+		"cp1 cp2 cp3 full":                   {recoverCommand},
+		"cp1 hangs, cp2 cp3 damaged, no API": {recoverCommand},
+
+		"cp1 hangs, cp2 cp3 off, no API": {"ssh 10.0.0.1 'tail", "# power on", cli.Plugin + " status", "# only if cp2 and cp3 are gone", recoverCommand},
+		"cp1 stopped, cp1 no kubelet, cp2 cp3 off, no API": {
+			"# recover does not do this on cp1, because too few members answer for a quorum", "ssh 10.0.0.1 systemctl start kubelet",
+			"# power on", cli.Plugin + " status", "# only if cp2 and cp3 are gone", cli.Plugin + " save", cli.Plugin + " plan",
+		},
+	} {
+		plane, o := advise(t, topologytest.Situation(t, 3, situation), topology.Choice{})
+		if got := o.Commands(plane); !slices.EqualFunc(got, want, strings.HasPrefix) {
+			t.Errorf("%s: got %q, want %q", situation, got, want)
+		}
 	}
 }

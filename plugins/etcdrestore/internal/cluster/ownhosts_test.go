@@ -126,9 +126,9 @@ func TestNodesWithoutEtcd(t *testing.T) {
 		},
 		"the API server has ended": {
 			"no API", func(r *topology.Report) { r.Manifests.Components[0].Container.State = "exited" }, topology.StateDown,
-			[]string{on + "systemctl restart kubelet", on + "'tail -n 30"},
+			[]string{cli.Plugin + " recover"},
 		},
-		"the kubelet is down": {"all well", topologytest.NoKubelet, topology.StateDegraded, []string{on + "systemctl start kubelet"}},
+		"the kubelet is down": {"all well", topologytest.NoKubelet, topology.StateDegraded, []string{cli.Plugin + " recover"}},
 		"the certificate for etcd has expired": {
 			"no API", func(r *topology.Report) { r.Certificates = []topology.Certificate{client} }, topology.StateDegraded,
 			[]string{"# on the host of etcd", "kubeadm certs renew apiserver-etcd-client"},

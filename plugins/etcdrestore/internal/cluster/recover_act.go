@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -200,7 +201,7 @@ func (s *screen) actionRisks() (lines []string) {
 		case risk == remedy.Reconfigure:
 			text = "files or settings change"
 		}
-		lines = append(lines, fmt.Sprintf("%s (--accept %s)", text, risk))
+		lines = append(lines, s.riskLine(text, risk))
 	}
 	return lines
 }
@@ -286,7 +287,7 @@ func (r recoveryReport) printActions(p *output.Page) {
 	}
 	for _, a := range r.Refused {
 		p.Fact("Not done:", "%s: %s", output.Joined(": ", a.Node, output.Joined(" ", string(a.Kind), a.Arg)), a.Error)
-		p.Hint(a.Hint)
+		p.Hint(cmp.Or(a.Hint, "remove that cause, or make the change yourself"))
 	}
 }
 

@@ -29,6 +29,7 @@ func (r *recovering) end(ctx context.Context, last *remedy.Remedy) error {
 	case last.EmptyAndAlone():
 		return remedy.NoSource(r.fleet, plane)
 	case last.Kind != remedy.Nothing:
+		r.report.introduced = r.introduced == plane
 		r.report.Problems = plane.Findings
 		r.report.unquoted = plane.Unquoted()
 		r.report.Failures = results.Failures(plane.Nodes)
@@ -64,11 +65,11 @@ func (r *recovering) verifyHealthy(ctx context.Context, plane *topology.ControlP
 		return err
 	}
 
-	if steps := plane.StepsOf(remedy.Stalled(plane)...); r.report.Check.Err() != nil && len(steps) > 0 {
-		steps = append(steps, topology.Step{Do: topology.DoStatus})
+	if stalled := remedy.Stalled(plane); r.report.Check.Err() != nil && len(stalled) > 0 {
+		name := stalled[0].Node
 		r.report.State = topology.StateDegraded
-		r.report.Message = "A member does not follow its leader, and the checks fail. Restart that member."
-		return r.handOver(r.advisor().CommandsFor(plane, steps)...)
+		r.report.Message = "etcd on " + name + " does not follow its leader, and the checks fail."
+		return r.handOver("# restart etcd on "+name+", or let it rejoin if a restart has not helped, then:", r.again(nil, nil).For(r))
 	}
 
 	if err := r.report.Check.Err(); err != nil {

@@ -35,16 +35,11 @@ func (r *recovering) manualSteps(plane *topology.ControlPlane) []string {
 		return append(steps, advisor.Commands(plane)...)
 	}
 
-	without := remedy.RestoreWithout(plane)
-	if without == nil {
-		return slices.Concat(steps, advisor.CommandsFor(plane, remedy.WithoutRejoins(plane)), r.giveUpSteps(plane), advisor.restoreAllSteps(plane, r.Backup))
+	tried := slices.Concat(r.report.Refused, r.report.actions(remedy.Done, remedy.Failed))
+	if without := remedy.RestoreWithout(plane); without != nil {
+		return slices.Concat(steps, advisor.beforeRestore(plane, without, tried...), []string{r.again(without.Exclude, without.Destroyed).For(r)})
 	}
-
-	steps = append(steps, advisor.CommandsFor(plane, without.First)...)
-	if len(without.Destroyed) > 0 {
-		steps = append(steps, destroyedCondition(plane, without.Destroyed))
-	}
-	return append(steps, r.again(without.Exclude, without.Destroyed).For(r))
+	return slices.Concat(steps, advisor.CommandsFor(plane, remedy.WithoutRejoins(plane, tried...)), r.giveUpSteps(plane), advisor.restoreAllSteps(plane, r.Backup))
 }
 
 // advisor writes commands that repeat recover instead of status.

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
@@ -47,6 +48,8 @@ type recoveryReport struct {
 
 	hints    hint.Target        // for the command that prints Runbook
 	unquoted []topology.Finding // the Problems that Message does not repeat; nil: all
+
+	introduced bool // Message has preceded a question, and is still on the screen
 }
 
 // runbookCommand returns the command that prints the runbook, or "" if there is none.
@@ -65,7 +68,11 @@ func (r recoveryReport) Words() string {
 	case outcomeNothing:
 		p.Line("Nothing to recover: %s", r.Message)
 	case outcomeManual:
-		p.Fold("", "  ", strings.ToUpper(r.State)+": "+r.Message)
+		if r.introduced {
+			p.Line("No node was given up.")
+		} else {
+			p.Fold("", "  ", strings.ToUpper(r.State)+": "+r.Message)
+		}
 		p.Fact("At stake:", "%s", r.Stake)
 	case outcomeUnverified:
 		p.Line("Restored, but not verified: run %s", r.Restore.Run)
@@ -73,6 +80,9 @@ func (r recoveryReport) Words() string {
 		p.Line("Recovered: all checks have passed.")
 		if last := r.Remedies[len(r.Remedies)-1]; last.Remedy != remedy.Act {
 			p.Fact("Action:", "%s", output.Shorten(strings.TrimPrefix(last.Does, last.before), 135))
+		}
+		if slices.ContainsFunc(r.Remedies, func(s *screen) bool { return s.Source != nil && s.Source.Partial() }) {
+			p.Fact("Data loss:", "keys may be missing, outdated or back from deletion")
 		}
 	}
 

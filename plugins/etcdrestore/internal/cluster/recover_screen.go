@@ -54,6 +54,8 @@ type screen struct {
 	implied []remedy.Risk // of starting kubelets, and of leaving out nodes that --exclude-node does not name
 
 	unschedules string // see scheduledBackup.warning
+	atTerminal  bool   // the user confirms with an answer, and not with flags
+	introduced  string // the verdict that has preceded a question; "" if there was none
 }
 
 func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
@@ -71,6 +73,11 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 		cluster: cli.DescribeCluster(&r.ClusterOptions, chosen.Plane),
 		kept:    chosen.Served,
 		leftOut: r.ExcludeNode,
+	}
+
+	s.atTerminal = !r.Yes && !r.DryRun && output.CanAsk(r.Streams)
+	if r.introduced != nil {
+		s.introduced = r.introduced.Verdict.Message
 	}
 
 	if len(chosen.Stop) > 0 {
@@ -197,15 +204,17 @@ func brokenMembers(plane *topology.ControlPlane) string {
 		return v.Message
 	}
 
-	sentences := []string{fmt.Sprintf("%d of %d members healthy.", v.Serving, v.Voters)}
-	if v.Serving == 0 { // the verdict counts the running members then
-		sentences = []string{"No member serves."}
-	}
+	var sentences []string
 	for _, state := range slices.Sorted(maps.Keys(names)) {
 		condition := cmp.Or(stateTexts[state], "is "+string(state))
 		sentences = append(sentences, fmt.Sprintf("etcd on %s %s.", notation.List(names[state]), condition))
 	}
-	return strings.Join(sentences, " ")
+
+	count := fmt.Sprintf("%d of %d members healthy.", v.Serving, v.Voters)
+	if v.Serving == 0 { // the verdict counts the running members then
+		count = "No member serves."
+	}
+	return strings.Join(append(sentences, count), " ")
 }
 
 // notMember replaces the state of a stopped etcd that the serving members do not list, because a start would not help it.
@@ -247,12 +256,20 @@ var riskTexts = map[remedy.Risk]string{
 	remedy.Reconfigure: "files or the members change",
 }
 
-// describeRisks returns a line for each risk, with the flag that accepts it.
-func describeRisks(risks []remedy.Risk) (lines []string) {
-	for _, risk := range risks {
-		lines = append(lines, fmt.Sprintf("%s (--accept %s)", riskTexts[risk], risk))
+// describeRisks returns a line for each risk.
+func (s *screen) describeRisks() (lines []string) {
+	for _, risk := range s.Risks {
+		lines = append(lines, s.riskLine(riskTexts[risk], risk))
 	}
 	return lines
+}
+
+// riskLine adds the flag that accepts a risk to its text, unless the user only has to answer.
+func (s *screen) riskLine(text string, risk remedy.Risk) string {
+	if s.atTerminal {
+		return text
+	}
+	return fmt.Sprintf("%s (--accept %s)", text, risk)
 }
 
 func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
@@ -287,7 +304,8 @@ func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 	}
 
 	if salvage := from.Salvage; from.Partial() {
-		lost = append(lost, "DATA that cannot be repaired", salvage.Lost)
+		wal, _, _ := strings.Cut(salvage.Lost, ": ") // JSON has the offset and the error
+		lost = append(lost, "data that cannot be repaired"+output.Prefixed(", such as ", wal))
 		if salvage.Loss != nil {
 			lost = append(lost, describeLoss(salvage.Loss)...)
 		}
@@ -439,8 +457,11 @@ func (s *screen) Words() string {
 		moves:    s.Moves,
 		downtime: s.Takes,
 		wayBack:  wayBack{s.WayBack, s.Back},
-		risks:    describeRisks(s.Risks),
+		risks:    s.describeRisks(),
 		notes:    append([]string{s.givenUp()}, s.routine.Warnings(s.Notes, false)...),
+	}
+	if s.introduced != "" && s.Broken == s.introduced {
+		c.headline = "Plan:"
 	}
 	c.warn(s.warning(), s.Pause, s.unschedules)
 	if s.Remedy == remedy.Act {

@@ -161,23 +161,30 @@ func (o *StatusOptions) newClusterStatus(plane *topology.ControlPlane) clusterSt
 	}
 }
 
-// Commands converts the steps of the verdict to commands that the user can paste.
+// Commands returns the next steps as commands that the user can paste.
 func (o *StatusOptions) Commands(plane *topology.ControlPlane) []string {
-	advisor := advice{ClusterOptions: &o.ClusterOptions, members: o.Members}
+	advisor := o.advisor(plane)
 	return append(advisor.Commands(plane), advisor.restoreAllSteps(plane, plane.BestSnapshot())...)
+}
+
+// advisor returns the writer of commands, with the backup that a restore by recover needs.
+func (o *StatusOptions) advisor(plane *topology.ControlPlane) advice {
+	v := plane.Verdict
+	advisor := advice{ClusterOptions: &o.ClusterOptions, members: o.Members}
+	switch {
+	case remedy.Choose(plane, len(o.Snapshots) > 0).Kind != remedy.Restore && remedy.RestoreWithout(plane) == nil:
+	case plane.BestSnapshot() != "":
+		advisor.source = plane.BestSnapshot()
+	case v.Salvage == nil && v.Archive == "" && v.Older == nil:
+		advisor.source = "SNAPSHOT"
+	}
+	return advisor
 }
 
 // recoverCommand returns the command recover, or "" if it would only print the same steps.
 func (o *StatusOptions) recoverCommand(plane *topology.ControlPlane) string {
-	v := plane.Verdict
-	chosen := remedy.Choose(plane, len(o.Snapshots) > 0)
-	switch {
-	case !chosen.Kind.Acts(), o.Members != "", len(o.ExcludeNode) > 0:
+	if !remedy.Choose(plane, len(o.Snapshots) > 0).Kind.Acts() || o.Members != "" {
 		return ""
-	case chosen.Kind == remedy.Restore && plane.BestSnapshot() != "":
-		return hint.Plugin("recover", plane.BestSnapshot()).For(o)
-	case chosen.Kind == remedy.Restore && v.Salvage == nil && v.Archive == "" && v.Older == nil:
-		return hint.Plugin("recover", "SNAPSHOT").For(o)
 	}
-	return hint.Plugin("recover").For(o)
+	return o.advisor(plane).recover(plane).For(o)
 }

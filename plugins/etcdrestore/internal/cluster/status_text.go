@@ -22,14 +22,14 @@ func (s clusterStatus) Words() string {
 	var p output.Page
 	s.headWords(&p)
 	s.nodeWords(&p)
-	printProblems(&p, s.Verdict.State, s.Findings)
+	printProblems(&p, s.Verdict.State, s.Unquoted())
 	results.FailureWords(&p, s.failures(), s.Verdict.Message)
 
 	p.Section("")
 	p.Fold("", "  ", strings.ToUpper(s.Verdict.State)+": "+s.Verdict.Message)
 	if len(s.Next) > 0 {
 		p.Line("next:")
-		if s.Recover != "" && s.Next[0] != s.Recover { // some actions have no steps
+		if s.Recover != "" && s.Next[0] != s.Recover {
 			p.Command(s.Recover)
 			p.Command("# or step by step:")
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -212,9 +213,31 @@ func (s *nodeStatus) command(t hint.Target, step topology.Step) string {
 	case topology.DoFixPaths:
 		return hint.OnNode("fix-paths").Switch("yes").For(t)
 	case topology.DoRecover, topology.DoEtcdctl:
-		return hint.Plugin("recover").Via(" --local").For(t)
+		return hint.Plugin("recover").Via(" --local" + cli.OverSSH(s.otherHosts()...)).For(t)
 	}
 	return step.Arg
+}
+
+// otherHosts returns the logins to the other members, if recover cannot decide without their reports.
+func (s *nodeStatus) otherHosts() (logins []string) {
+	var urls []string
+	switch {
+	case !s.Role.HasEtcd():
+		urls = s.APIServer.EtcdServers
+	case !s.Health.Serves:
+		for _, m := range s.Data.Members {
+			if m.ID != s.Data.MemberID && len(m.PeerURLs) > 0 {
+				urls = append(urls, m.PeerURLs[0])
+			}
+		}
+	}
+
+	for _, raw := range urls {
+		if u, err := url.Parse(raw); err == nil && u.Hostname() != "" && !notation.IsLoopback(u.Hostname()) {
+			logins = append(logins, "root@"+u.Hostname())
+		}
+	}
+	return logins
 }
 
 // freeName returns a name for a snapshot that no file in the current directory has, because save does not replace files.

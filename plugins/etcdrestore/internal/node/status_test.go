@@ -323,28 +323,21 @@ func TestVerdict(t *testing.T) {
 			r.State.Outcome = journal.Complete
 			f.Runs.Runs = []journal.Summary{r}
 		}, topology.StateHealthy, "", "node save"},
-		"kubelet stopped": {func(f *node.Facts) { f.Kubelet = node.Kubelet{Err: controlplane.ErrNoKubelet} }, topology.StateDegraded, "kubelet", "systemctl start kubelet"},
-		"kubelet stuck":   {func(f *node.Facts) { f.Kubelet.State.Healthy = controlplane.ErrKubeletUnhealthy }, topology.StateDegraded, "kubelet", "journalctl"},
+		"kubelet stopped": {func(f *node.Facts) { f.Kubelet = node.Kubelet{Err: controlplane.ErrNoKubelet} }, topology.StateDegraded, "kubelet", "recover --local"},
+		"kubelet stuck":   {func(f *node.Facts) { f.Kubelet.State.Healthy = controlplane.ErrKubeletUnhealthy }, topology.StateDegraded, "kubelet", "recover --local"},
 		"containers unseen": {
 			func(f *node.Facts) { f.Runtime = node.Runtime{Err: cri.ErrUnreachable} },
 			topology.StateDegraded, "containers", "systemctl status containerd",
 		},
 		"API server down": {
 			func(f *node.Facts) { f.Runtime.Pods[1] = pod("kube-apiserver", cri.Container{State: cri.Exited}) },
-			topology.StateDegraded, "kube-apiserver", "tail -n 30 /var/log/pods/kube-system_*/kube-apiserver/*.log || journalctl -u kubelet -n 50",
+			topology.StateDegraded, "kube-apiserver", "recover --local",
 		},
-		"API server ended before etcd came back": {
-			func(f *node.Facts) {
-				f.Runtime.Pods[1] = pod("kube-apiserver", cri.Container{State: cri.Exited, Started: noon.Add(-2 * time.Hour)})
-			},
-			topology.StateDegraded, "kube-apiserver", "systemctl restart kubelet",
-		},
-		"API server ended since": {
-			func(f *node.Facts) {
-				f.Runtime.Pods[1] = pod("kube-apiserver", cri.Container{State: cri.Exited, Started: noon.Add(-time.Hour)})
-			},
-			topology.StateDegraded, "kube-apiserver", "tail -n 30 /var/log/pods/kube-system_*/kube-apiserver/*.log || journalctl -u kubelet -n 50",
-		},
+		"a member of several is down": {func(f *node.Facts) {
+			*f = *dead(t)
+			f.Kubelet = node.Kubelet{Err: controlplane.ErrNoKubelet}
+			f.Data.Source.Members = append(f.Data.Source.Members, schema.Member{ID: 2, Name: "cp2", PeerURLs: []string{"https://10.0.0.2:2380"}})
+		}, topology.StateDown, "the kubelet is not running", "recover --local --ssh root@10.0.0.2"},
 		"scheduler gone": {func(f *node.Facts) { f.Runtime.Pods = f.Runtime.Pods[:3] }, topology.StateDegraded, "kube-scheduler", "journalctl"},
 		"alarm":          {func(f *node.Facts) { f.Live.Status.Alarms = []string{"NOSPACE"} }, topology.StateDegraded, "refuses all writes", "recover --local"},
 		"quota":          {func(f *node.Facts) { f.Data.DBSize = 2 << 30 }, topology.StateDegraded, "refuses all writes", "recover --local"},
@@ -390,7 +383,7 @@ func TestVerdict(t *testing.T) {
 		"no etcd here, and the API server is down": {func(f *node.Facts) {
 			*f = *withoutEtcd(t)
 			f.Runtime.Pods[0] = pod("kube-apiserver", cri.Container{State: cri.Exited})
-		}, topology.StateDegraded, "kube-apiserver", "tail -n 30"},
+		}, topology.StateDegraded, "kube-apiserver", "recover --local --ssh root@10.0.0.21,root@10.0.0.22"},
 		"only etcd, and its manifest is gone": {func(f *node.Facts) {
 			*f = *etcdHost(f)
 			f.Etcd = node.Etcd{Err: staticpod.ErrNoEtcd}
