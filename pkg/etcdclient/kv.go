@@ -130,7 +130,7 @@ func (m *member) explainTxn(ctx context.Context, err error) error {
 	case why == rpctypes.ErrNoSpace.Error():
 		return hint.New(explained, "a compaction frees space, but also removes the deleted keys from etcd's history, so save a snapshot first. See: %s", hint.Help("nospace"))
 	case why == rpctypes.ErrPermissionDenied.Error():
-		return m.cfg.advise(explained, "log in as a user with the permission readwrite for these keys", "--user root:PASSWORD")
+		return m.cfg.advise(explained, "select fewer keys, or log in as a user with the permission readwrite for all of them", "--user root:PASSWORD")
 	}
 	return explained
 }

@@ -73,7 +73,7 @@ func TestFirstAttempts(t *testing.T) {
 		code := Run(t.Context(), cli.Streams{In: strings.NewReader(""), Out: &text, ErrOut: &text}, args)
 		_, hint, _ := strings.Cut(text.String(), "\nhint: ")
 		hint, source, _ := strings.Cut(hint, "\n# ")
-		if strings.Contains(source, "/releases") != strings.HasPrefix(want, "etcdctl-snapshot-x ") {
+		if strings.Contains(source, "#install") != strings.HasPrefix(want, "etcdctl-snapshot-x ") {
 			t.Errorf("%s: where to get the program: %q", line, source)
 		}
 		command, suggested := strings.CutPrefix(strings.TrimSpace(hint), "did you mean: ")

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
@@ -112,6 +114,24 @@ func TestUndoAfterEndOfArchive(t *testing.T) {
 	e.compact(e.del("/app/"))
 	e.undo(0, "2 keys restored", dir, "/app/", "--prefix", "--yes")
 	e.has("/app/", archived)
+}
+
+// TestUndoOfUnarchivedKeys deletes only keys that were created after the end of the archive.
+func TestUndoOfUnarchivedKeys(t *testing.T) {
+	t.Parallel()
+	e := startPlain(t, etcdtest.Config{})
+	dir := filepath.Join(t.TempDir(), "archive")
+	want := e.fill("/app/", 2)
+	succeeded(t, runWith(t.Context(), nil, e.archiveArgs(dir, "--once")...))
+	maps.Copy(want, e.fill("/app/new/", 2))
+	e.put("/app/new/lock", "", clientv3.WithLease(e.lease()))
+	e.del("/app/new/")
+
+	e.undo(6, "deleted later", dir, "/app/new/", "--prefix", "--yes")
+	commands := printedUndos(e.undo(6, "deleted later", dir, "/app/", "--prefix", "--yes"))
+	e.paste(0, "2 keys restored", commands[0]+" --yes")
+	e.has("/app/", want)
+	e.undo(0, "Keys with a lease are not counted", "live", "/app/", "--prefix")
 }
 
 // TestUndoInOldArchive checks the period that undo searches, and the pause that separates two loops.

@@ -145,6 +145,8 @@ func (s undoSearch) inArchive(ctx context.Context, url string) (undoState, error
 	}
 	if len(h.Deletions) == 1 {
 		point = h.Deletions[0].Before
+	} else if err := s.refuseUnarchived(ctx, point, at); err != nil {
+		return undoState{}, err
 	}
 
 	found, err := s.inSnapshot(ctx, pointURL(url, point), 0)
@@ -177,10 +179,32 @@ func (s undoSearch) refuseOutdated(ctx context.Context, url string, h keyundo.Hi
 	}
 	state.Close()
 
-	inLive := func(p keyundo.Point) hint.Command { return s.command(undosource.Live, p.Revision) }
 	return output.WithHint(fmt.Errorf("%.0w%s ends at revision %d, and lacks the last values of the deleted keys", errArchiveBehind, s.Source, end.Revision),
 		"use etcd's own history, which has them until its next compaction.%s\nOr use the older values in the archive.%s",
-		listDeletions(newer, inLive), listDeletions(h.Deletions, at))
+		listDeletions(newer, s.atLiveRevision), listDeletions(h.Deletions, at))
+}
+
+// refuseUnarchived returns errArchiveBehind if keys were created and deleted after the end of an archive that shows no
+// deletion. The archive alone would report that nothing is missing.
+func (s undoSearch) refuseUnarchived(ctx context.Context, end keyundo.Point, at func(keyundo.Point) hint.Command) error {
+	if s.OtherCluster { // the revisions of two clusters cannot be compared
+		return nil
+	}
+
+	newer, err := keyundo.DeletedValuesAfter(ctx, s.cluster, s.Selection, end.Revision, s.progress)
+	if err != nil {
+		return output.WithHint(fmt.Errorf("search etcd for keys that the archive lacks: %w", err), "to use the archive's newest state anyway: %s", at(end))
+	}
+	if len(newer) == 0 {
+		return nil
+	}
+	return output.WithHint(fmt.Errorf("%.0w%s ends at revision %d, and lacks the values of keys that were deleted later", errArchiveBehind, s.Source, end.Revision),
+		"use etcd's own history, which has them until its next compaction.%s", listDeletions(newer, s.atLiveRevision))
+}
+
+// atLiveRevision returns the command for a state in etcd's own history.
+func (s undoSearch) atLiveRevision(p keyundo.Point) hint.Command {
+	return s.command(undosource.Live, p.Revision)
 }
 
 // pointURL returns the argument that selects a state of an archive.

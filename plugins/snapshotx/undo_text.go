@@ -54,6 +54,9 @@ func (r *undoReport) words() string {
 	p.Fact("Source:", "%s, revision %d", r.Source, r.Revision)
 	if d, found := r.deletion(); found {
 		p.Fact("Deletion:", "%s", deletionWords(d))
+		if len(r.from.history.Leased) > 0 {
+			p.Fact("", "Keys with a lease are not counted.")
+		}
 		if d.Truncated {
 			p.Fact("", "It may have begun before etcd's last compaction. For keys that it deleted earlier, use an older backup.")
 		}

@@ -71,7 +71,7 @@ func Run(ctx context.Context, cfg Config) (out Outcome, err error) {
 	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
 		return out, hint.New(fmt.Errorf("%w is missing: %w", ErrEtcd, err), "install etcd, or give the path of its binary: --etcd FILE")
 	} else if err != nil {
-		return out, fmt.Errorf("%w: %w", ErrEtcd, err)
+		return out, hint.New(fmt.Errorf("%w: %w", ErrEtcd, err), "give the path of an executable file: --etcd FILE")
 	}
 
 	if program, err = filepath.Abs(program); err != nil { // it runs in another directory

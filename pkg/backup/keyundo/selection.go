@@ -37,12 +37,15 @@ func (s Selection) span() etcdclient.Span {
 // omits reports whether a key with this lease is not restored. It may be a lock, so the user has to select it alone.
 func (s Selection) omits(lease int64) bool { return s.Prefix && lease != 0 }
 
-// Check returns ErrKubernetes if the selection can only contain keys of Kubernetes.
+// Check returns ErrKubernetes if the selection is below Kubernetes' prefix.
 func (s Selection) Check() error { return checkPlain(schema.KeyValue{Key: []byte(s.Key)}) }
 
 func checkPlain(kv schema.KeyValue) error {
-	if kv.Kubernetes() {
+	switch {
+	case schema.IsObject(kv.Value):
 		return fmt.Errorf("%s %w", notation.KeyWord(string(kv.Key)), ErrKubernetes)
+	case kv.Kubernetes():
+		return fmt.Errorf("%.0wundo writes no keys below %s, because Kubernetes stores its objects there", ErrKubernetes, schema.KubernetesPrefix)
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ func (s *Snapshot) CheckOrigin(ctx context.Context, cluster *etcdclient.KV) erro
 			return nil
 		}
 	}
-	return fmt.Errorf("%s: %w: they have no member ID in common", cluster.Endpoint(), undosource.ErrUnknownCluster)
+	return fmt.Errorf("%.0wcannot determine whether the backup is from the cluster at %s: they have no member ID in common", undosource.ErrUnknownCluster, cluster.Endpoint())
 }
 
 // Search implements Source.

@@ -12,8 +12,8 @@ const (
 	SnapshotXName = "etcdctl-snapshot-x"
 )
 
-// downloads is the page with both programs.
-const downloads = "https://github.com/etcd-restore/etcd-restore/releases"
+// downloads is the page that shows how to install both programs.
+const downloads = "https://github.com/etcd-restore/etcd-restore#install"
 
 // Target is the running program, and the way in which the user reaches the hosts or the StatefulSet. Flags begin with
 // a space.

@@ -58,7 +58,7 @@ type Pruned struct {
 	Unfinished int       `json:"unfinished"`     // number of uploads that were never finished
 	Since      time.Time `json:"since,omitzero"` // every moment from then on is kept
 
-	Beyond *Beyond `json:"beyondPolicy,omitempty"` // what is kept although it is older; absent if there is nothing
+	Beyond *Beyond `json:"beyondPolicy,omitempty"` // timelines that are kept although they are older; absent if there are none
 
 	unrecorded bool // the credentials do not allow recording the policy
 }
