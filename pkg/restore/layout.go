@@ -179,18 +179,12 @@ func (r *run) checkPaths(t Target) error {
 		return hint.New(fmt.Errorf("%w: the data directory %s of member %q is not in %s", ErrConfig, data, t.Member, absolute(r.Parent)),
 			"restore this member separately, and choose its data directory")
 	case t.WALDir == "":
-	case inside(data, wal):
+	case disk.Inside(data, wal):
 		return hint.New(fmt.Errorf("%w: the data directory %s is inside the WAL directory", ErrConfig, data), otherWAL)
-	case inside(datadir.SnapDir(data), wal), inside(wal, datadir.SnapDir(data)):
+	case disk.Inside(datadir.SnapDir(data), wal), disk.Inside(wal, datadir.SnapDir(data)):
 		return hint.New(fmt.Errorf("%w: the WAL directory %s overlaps the directory of the database", ErrConfig, wal), otherWAL)
 	}
 	return nil
-}
-
-// inside reports whether path is dir or is inside dir.
-func inside(path, dir string) bool {
-	rel, err := filepath.Rel(dir, path)
-	return err == nil && filepath.IsLocal(rel)
 }
 
 // memberName is the name of the directory in a data directory that contains the database.

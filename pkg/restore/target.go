@@ -197,7 +197,7 @@ func (r *run) measure(size int64) error {
 	r.plan.Space = nil
 	byDevice := map[uint64]int{}
 	for i, m := range r.members {
-		dir := existing(m.snapDir)
+		dir := durable.Existing(m.snapDir)
 		free, device, err := durable.Space(dir)
 		if err != nil {
 			return err
@@ -226,20 +226,6 @@ func (r *run) measure(size int64) error {
 		}
 	}
 	return nil
-}
-
-// existing returns path, or its nearest parent directory that exists.
-func existing(path string) string {
-	for {
-		if _, _, err := durable.Space(path); err == nil {
-			return path
-		}
-		parent := filepath.Dir(path)
-		if parent == path {
-			return path
-		}
-		path = parent
-	}
 }
 
 func isNoSpace(err error) bool {

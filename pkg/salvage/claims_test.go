@@ -32,8 +32,8 @@ const (
 	refused      outcome = "refused"
 )
 
-// disk is a recorded member with the states that etcd has stored.
-type disk struct {
+// recordedDisk is a recorded member with the states that etcd has stored.
+type recordedDisk struct {
 	diskLife
 	version etcdtest.Version
 	log     []byte             // the only segment
@@ -49,9 +49,9 @@ type keyFacts struct {
 	value                       uint32 // checksum
 }
 
-func newDisk(t *testing.T, version etcdtest.Version, l diskLife) *disk {
+func newDisk(t *testing.T, version etcdtest.Version, l diskLife) *recordedDisk {
 	t.Helper()
-	d := &disk{diskLife: l, version: version, history: map[int64]keyState{}, others: map[uint64]string{}}
+	d := &recordedDisk{diskLife: l, version: version, history: map[int64]keyState{}, others: map[uint64]string{}}
 	_, d.log = segment(t, l.Life.Log.Write(t), 0)
 	for _, db := range [][]byte{l.Life.States[l.Life.Compacts-1], l.Life.Snapshot} {
 		f, err := snapshot.OpenContext(t.Context(), tempFile(t, db))
@@ -126,7 +126,7 @@ func salvageDir(t *testing.T, dir string, cfg Config) (r result, err error) {
 }
 
 // intactAt checks that the undamaged directory of a moment is not called damaged, and returns its leases, users and roles.
-func (d *disk) intactAt(t *testing.T, at moment) string {
+func (d *recordedDisk) intactAt(t *testing.T, at moment) string {
 	t.Helper()
 	if others, known := d.others[at.Index]; known {
 		return others
@@ -146,7 +146,7 @@ func (d *disk) intactAt(t *testing.T, at moment) string {
 
 // judge salvages a directory as a user does, who only accepts a mixture if there is nothing else. If an exact state leaves out
 // visible writes, the mixture is checked, too.
-func (d *disk) judge(t *testing.T, name string, f failure) outcome {
+func (d *recordedDisk) judge(t *testing.T, name string, f failure) outcome {
 	t.Helper()
 	cfg := Config{AllowPartial: true, Tail: TailInclude}
 	careful, err := salvageDir(t, f.dir, cfg)
@@ -167,7 +167,7 @@ func (d *disk) judge(t *testing.T, name string, f failure) outcome {
 }
 
 // checkClaims compares all that a report says with the truth.
-func (d *disk) checkClaims(t *testing.T, name string, f failure, r result) outcome {
+func (d *recordedDisk) checkClaims(t *testing.T, name string, f failure, r result) outcome {
 	t.Helper()
 	others := d.intactAt(t, f.at)
 	if r.Loss != nil && !r.Loss.Exact {
@@ -202,7 +202,7 @@ func (d *disk) checkClaims(t *testing.T, name string, f failure, r result) outco
 }
 
 // checkMixture checks that the report of a partial result accounts for each wrong key.
-func (d *disk) checkMixture(t *testing.T, name string, f failure, r result) outcome {
+func (d *recordedDisk) checkMixture(t *testing.T, name string, f failure, r result) outcome {
 	t.Helper()
 	for _, state := range d.history {
 		if maps.EqualFunc(r.keys, state, sameValue) {

@@ -93,7 +93,7 @@ type failure struct {
 }
 
 // fail writes the directory of a random moment, and damages it.
-func (d *disk) fail(t *testing.T, random *rand.Rand) failure {
+func (d *recordedDisk) fail(t *testing.T, random *rand.Rand) failure {
 	t.Helper()
 	first := d.firstMomentOf(10)
 	f := failure{at: d.Moments[first+random.IntN(len(d.Moments)-first)]}
@@ -147,7 +147,7 @@ func (d *disk) fail(t *testing.T, random *rand.Rand) failure {
 	return f
 }
 
-func (d *disk) firstMomentOf(state int) int {
+func (d *recordedDisk) firstMomentOf(state int) int {
 	return slices.IndexFunc(d.Moments, func(m moment) bool { return m.State >= state })
 }
 
@@ -188,7 +188,7 @@ func endOfEntry(t *testing.T, log []byte, index uint64) (at int) {
 }
 
 // logUpTo returns the segment as it was after an entry.
-func (d *disk) logUpTo(t *testing.T, index uint64) []byte {
+func (d *recordedDisk) logUpTo(t *testing.T, index uint64) []byte {
 	t.Helper()
 	log := bytes.Clone(d.log)
 	clear(log[endOfEntry(t, log, index):])
@@ -196,7 +196,7 @@ func (d *disk) logUpTo(t *testing.T, index uint64) []byte {
 }
 
 // write returns a new data directory with a database and a segment.
-func (d *disk) write(t *testing.T, db, log []byte) string {
+func (d *recordedDisk) write(t *testing.T, db, log []byte) string {
 	t.Helper()
 	dir := d.Life.Log.Write(t)
 	overwrite(t, glob(t, datadir.WALDir(dir), "*.wal")[0], log)
@@ -232,7 +232,7 @@ func followAdvice(t *testing.T, random *rand.Rand, f *failure) {
 }
 
 // startEtcd runs a real etcd on a directory until it exits or serves. It may also hang.
-func (d *disk) startEtcd(t *testing.T, dir string) {
+func (d *recordedDisk) startEtcd(t *testing.T, dir string) {
 	t.Helper()
 	m := etcdtest.New(t, etcdtest.Config{Version: d.version, Args: quickElection, Fresh: "it gets a directory"}).Members[0]
 	m.DataDir = dir

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage/logcheck"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage/repair"
@@ -205,7 +206,7 @@ func isEtcdFile(name string) bool {
 func (e *election) otherLogs(m *member) (notes []string) {
 	member := filepath.Dir(m.dir.SnapDir)
 	for _, dir := range logsIn(member) {
-		if resolved(dir) != resolved(m.dir.WALDir) {
+		if disk.Resolve(dir) != disk.Resolve(m.dir.WALDir) {
 			notes = append(notes, fmt.Sprintf("%s also has a WAL, but is not used: if it is the WAL of this member, give the directory as %s,%[1]s", dir, m.Dir))
 		}
 	}

@@ -8,12 +8,12 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
 	"syscall"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
@@ -87,28 +87,17 @@ func checkOutput(cfg Config) error {
 		return err
 	}
 
-	output := resolved(filepath.Dir(cfg.Output)) + string(filepath.Separator)
+	output := disk.Resolve(filepath.Dir(cfg.Output))
 	for _, src := range cfg.Sources {
 		files := datadir.MemberDirOf(src.Dir)
 		for _, dir := range []string{src.Dir, cmp.Or(src.WALDir, files.WAL()), files.Snap()} {
-			if strings.HasPrefix(output, resolved(dir)+string(filepath.Separator)) {
+			if disk.Inside(output, disk.Resolve(dir)) {
 				return hint.New(fmt.Errorf("%w: the snapshot %s would be in the directory %s, which must not change", ErrConfig, cfg.Output, dir),
 					"choose another directory for the snapshot")
 			}
 		}
 	}
 	return nil
-}
-
-// resolved returns the absolute path, without symbolic links if the path exists.
-func resolved(path string) string {
-	if abs, err := filepath.Abs(path); err == nil {
-		path = abs
-	}
-	if real, err := filepath.EvalSymlinks(path); err == nil {
-		return real
-	}
-	return path
 }
 
 func prepare(ctx context.Context, cfg Config) (*election, error) {

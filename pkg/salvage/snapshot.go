@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
@@ -22,7 +23,7 @@ func isFile(cfg Config) bool {
 	if len(cfg.Sources) != 1 || cfg.Sources[0].WALDir != "" {
 		return false
 	}
-	path := resolved(cfg.Sources[0].Dir)
+	path := disk.Resolve(cfg.Sources[0].Dir)
 	dir := filepath.Join(path, "..", "..", "..")
 	if log, _ := os.ReadDir(datadir.WALDir(dir)); len(log) > 0 && path == datadir.DBPath(dir) {
 		return false // the user must give the directory, because its log has more

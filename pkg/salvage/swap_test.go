@@ -146,7 +146,7 @@ func TestSwappedDatabase(t *testing.T) {
 				sound := name == "own" || name == "backup"
 				logHasAll := begin == "empty" && strings.HasPrefix(name, "backup")
 				l.judge(t, name, dir, sound || logHasAll)
-				(&disk{version: version}).startEtcd(t, dir)
+				(&recordedDisk{version: version}).startEtcd(t, dir)
 				l.judge(t, name+", started", dir, sound)
 			}
 		})

@@ -510,7 +510,7 @@ func (r salvageReport) nextCommand() string {
 	}
 
 	var b strings.Builder
-	fmt.Fprintf(&b, "  %s", hint.SnapshotX("restore", r.Path).Switch("all-members").Flag("output-dir", freeName("new")))
+	fmt.Fprintf(&b, "  %s", hint.SnapshotX("restore", r.Path).Switch("all-members").Flag("output-dir", hint.FreeName("new", "new", "")))
 	fmt.Fprintf(&b, " \\\n    --initial-cluster %s", output.Quote(strings.Join(cluster, ",")))
 	for _, name := range learners {
 		fmt.Fprintf(&b, " \\\n    --learner %s", output.Quote(name))
@@ -526,15 +526,4 @@ func (r salvageReport) nextCommand() string {
 		}
 	}
 	return b.String()
-}
-
-// freeName returns name, with a number appended if that file exists, for example from an earlier restore.
-func freeName(name string) string {
-	free := name
-	for n := 2; ; n++ {
-		if _, err := os.Lstat(free); err != nil {
-			return free
-		}
-		free = fmt.Sprintf("%s%d", name, n)
-	}
 }

@@ -15,6 +15,8 @@
 // table*.go reads the two tables of file systems: those to mount, see fstab(5), and those that are mounted,
 // see proc_pid_mountinfo(5).
 //
+// paths.go compares and resolves the paths of this machine.
+//
 // symlinks.go follows symbolic links as a host would, for a program that sees the host's files below another root.
 //
 // nodeview.go reports how much of its node this process sees.

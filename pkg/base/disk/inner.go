@@ -3,6 +3,8 @@ package disk
 import (
 	"path"
 	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 )
 
 // InnerPath returns the path that an absolute path has inside its file system, or "" if that is not known. With a disk
@@ -18,7 +20,7 @@ func InnerPath(p string) (inner string) {
 		if len(fields) <= pointColumn {
 			continue
 		}
-		if point := unescape(fields[pointColumn]); inside(p, point) && len(point) >= len(innermost) { // a later mount hides an earlier one
+		if point := unescape(fields[pointColumn]); notation.Inside(p, point) && len(point) >= len(innermost) { // a later mount hides an earlier one
 			innermost = point
 			inner = path.Join(unescape(fields[rootColumn]), strings.TrimPrefix(p, point))
 		}

@@ -92,7 +92,7 @@ func modesOf(root, name string, resolve resolver) (Modes, error) {
 // mode is unknown. A file system without modes reports that all users can write.
 func parents(root, path string, resolve resolver) (modes []fs.FileMode, _ error) {
 	for dir := filepath.Dir(path); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if below, err := filepath.Rel(dir, root); err == nil && filepath.IsLocal(below) {
+		if Inside(root, dir) {
 			break
 		}
 

@@ -9,9 +9,9 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 )
 
 // Mount is a file system that is configured for a directory of the node.
@@ -55,7 +55,7 @@ func CheckOwnMounts(ctx context.Context, root, dir string) error {
 	target := last(h.resolve(dir))
 	for _, m := range entries {
 		// fstab may name a link to the mount point. Mounted paths are not resolved, because their server may hang.
-		if !slices.Contains(mounted, m.Path) && inside(target, last(h.resolve(m.Path))) {
+		if !slices.Contains(mounted, m.Path) && notation.Inside(target, last(h.resolve(m.Path))) {
 			paths = append(paths, m.Path)
 		}
 	}
@@ -145,12 +145,14 @@ func (h host) missing(configured []Mount, p string, seen []string) (all []Mount)
 
 	forms := h.resolve(p)
 	for _, m := range configured {
-		needed := func(form string) bool { return inside(form, m.Path) || inside(m.Path, path.Join(form, "member")) }
+		needed := func(form string) bool {
+			return notation.Inside(form, m.Path) || notation.Inside(m.Path, path.Join(form, "member"))
+		}
 		if !slices.ContainsFunc(forms, needed) {
 			continue
 		}
 
-		if path.IsAbs(m.Source) && !inside(m.Source, "/dev") { // the source of a bind mount, or an image file
+		if path.IsAbs(m.Source) && !notation.Inside(m.Source, "/dev") { // the source of a bind mount, or an image file
 			all = append(all, h.missing(configured, path.Clean(m.Source), seen)...)
 		}
 
@@ -165,9 +167,9 @@ func (h host) missing(configured []Mount, p string, seen []string) (all []Mount)
 
 	slices.SortStableFunc(all, func(a, b Mount) int { // an outer mount comes before the mounts inside it
 		switch {
-		case a.Path != b.Path && inside(b.Path, a.Path):
+		case a.Path != b.Path && notation.Inside(b.Path, a.Path):
 			return -1
-		case a.Path != b.Path && inside(a.Path, b.Path):
+		case a.Path != b.Path && notation.Inside(a.Path, b.Path):
 			return 1
 		}
 		return 0
@@ -198,11 +200,6 @@ func (h host) hides(p string) bool {
 }
 
 func last(all []string) string { return all[len(all)-1] }
-
-// inside reports whether p is dir or below it.
-func inside(p, dir string) bool {
-	return p == dir || strings.HasPrefix(p, strings.TrimSuffix(dir, "/")+"/")
-}
 
 // kept reports whether the files on a file system of this type survive a reboot.
 func kept(kind string) bool {

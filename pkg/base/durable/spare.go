@@ -16,7 +16,7 @@ const reserveLimit = 1 << 30
 // need not exist yet. Spare leaves a tenth of the file system free, but not more than 1 GiB. It returns 0 if
 // less than 5 % of the inodes are free, and math.MaxInt64 if the size of the file system is not known.
 func Spare(path string) int64 {
-	s, err := usage(existing(path))
+	s, err := usage(Existing(path))
 	if err != nil {
 		return math.MaxInt64
 	}
@@ -37,16 +37,16 @@ func (s space) spare() int64 {
 // SameDisk reports whether two paths are on one file system. They need not exist yet. It returns false if
 // that is not known.
 func SameDisk(a, b string) bool {
-	_, first, err := Space(existing(a))
+	_, first, err := Space(Existing(a))
 	if err != nil {
 		return false
 	}
-	_, second, err := Space(existing(b))
+	_, second, err := Space(Existing(b))
 	return err == nil && first == second
 }
 
-// existing returns path, or its nearest parent directory that exists.
-func existing(path string) string {
+// Existing returns path, or its nearest parent directory that exists.
+func Existing(path string) string {
 	if absolute, err := filepath.Abs(path); err == nil {
 		path = absolute
 	}

@@ -79,13 +79,17 @@ func NotSafe(err error, path string) error {
 
 // Aside returns a path next to path that does not exist, for a command that moves path out of the way. The
 // path must be free, because mv would move path into an existing directory.
-func Aside(path string) string {
-	free := path + ".old"
+func Aside(path string) string { return FreeName(path+".old", path+".old", "") }
+
+// FreeName returns a path that no file has, for a suggested command: first, or else prefix and suffix with a number
+// between them, which begins at 2.
+func FreeName(first, prefix, suffix string) string {
+	free := first
 	for n := 2; ; n++ {
 		if _, err := os.Lstat(free); err != nil {
 			return free
 		}
-		free = fmt.Sprintf("%s.old%d", path, n)
+		free = fmt.Sprintf("%s%d%s", prefix, n, suffix)
 	}
 }
 

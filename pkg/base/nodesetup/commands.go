@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 )
 
 // Program returns how a command on the node names kubeadm or kubectl.
@@ -57,7 +58,7 @@ func (s *Setup) ManifestDirs() []string {
 	places := []string{KubernetesDir, "/root", "/home", "/tmp", "/var/tmp"}
 	parent := path.Dir(s.OrDefault().Manifests)
 	switch {
-	case strings.HasPrefix(parent+"/", KubernetesDir+"/"):
+	case notation.Inside(parent, KubernetesDir):
 		return places
 	case parent == "/": // too large
 		return slices.Insert(places, 0, ParkedDir(s.Manifests))

@@ -14,7 +14,9 @@
 // jsonfield.go converts values to fields of a JSON result. Missing values are omitted or empty, never
 // null.
 //
-// loopback.go recognizes the hosts that every machine uses for itself.
+// paths.go compares the paths of a node.
+//
+// loopback.go finds the host in a URL, and recognizes the hosts that every machine uses for itself.
 //
 // escape.go writes names and keys with invisible bytes so that they are safe to print, and can be typed.
 //

@@ -13,7 +13,13 @@ func IsLoopback(host string) bool {
 }
 
 // IsLoopbackURL reports whether the host of a URL is the loopback. It returns false for an invalid URL.
-func IsLoopbackURL(raw string) bool {
+func IsLoopbackURL(raw string) bool { return IsLoopback(HostOf(raw)) }
+
+// HostOf returns the host of a URL without its port, or "" if the URL is invalid.
+func HostOf(raw string) string {
 	u, err := url.Parse(raw)
-	return err == nil && IsLoopback(u.Hostname())
+	if err != nil {
+		return ""
+	}
+	return u.Hostname()
 }

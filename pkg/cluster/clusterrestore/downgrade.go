@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/host/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
@@ -49,7 +50,7 @@ func (p *Plan) settleVersions() error {
 	for name, part := range p.Nodes {
 		replacements += len(part.Replacements)
 		if p.hasEtcd(name) {
-			oldest = noderun.OlderEtcd(oldest, cmp.Or(part.NextEtcd(), minorOf(p.Versions[name])))
+			oldest = noderun.OlderEtcd(oldest, cmp.Or(part.NextEtcd(), notation.MinorVersion(notation.ParseVersion(p.Versions[name]))))
 		}
 	}
 	if replacements == 0 && p.Decision.Downgrade != "" {

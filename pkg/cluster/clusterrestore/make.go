@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/contents"
@@ -152,7 +153,7 @@ func (req *Request) targetVersion() (string, error) {
 	var version, from, ofData string
 	for _, name := range req.members() {
 		e := req.Nodes[name].Etcd
-		minor := minorOf(e.Version)
+		minor := notation.MinorVersion(notation.ParseVersion(e.Version))
 		if minor == "" {
 			ofData = noderun.OlderEtcd(ofData, e.DataVersion)
 			continue
@@ -166,15 +167,6 @@ func (req *Request) targetVersion() (string, error) {
 		from = name
 	}
 	return noderun.OlderEtcd(version, ofData), nil
-}
-
-// minorOf returns 3.6 for 3.6.8, and "" for a text that is not a version.
-func minorOf(version string) string {
-	parts := strings.Split(version, ".")
-	if len(parts) < 2 {
-		return ""
-	}
-	return parts[0] + "." + parts[1]
 }
 
 // highestStartedEmpty reports whether the node with the highest revision has started an empty cluster.

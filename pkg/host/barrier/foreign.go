@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 )
 
@@ -42,7 +43,7 @@ func (h History) Foreign(p Path) (names []string, err error) {
 	known := append([]Path{{Dir: h.Data}, {Dir: h.Log}}, h.Earlier...)
 	content, err := layout.Read(dir)
 	for _, path := range content.Foreign {
-		if !slices.ContainsFunc(known, func(k Path) bool { return within(path, new(inspector).resolve(k.Dir)) }) {
+		if !slices.ContainsFunc(known, func(k Path) bool { return notation.Inside(new(inspector).resolve(k.Dir), path) }) {
 			names = append(names, strings.TrimPrefix(path, dir+"/"))
 		}
 	}
@@ -53,11 +54,8 @@ func (h History) Foreign(p Path) (names []string, err error) {
 	return names, disk.err
 }
 
-// within reports whether path is dir, or below it.
-func within(dir, path string) bool { return strings.HasPrefix(path+"/", dir+"/") }
-
 // InMember reports whether a name from Foreign is below the directory "member", and so moves with etcd's data.
-func InMember(name string) bool { return within(member, name) }
+func InMember(name string) bool { return notation.Inside(name, member) }
 
 // Stale returns the foreign files that have to move away from an earlier path. These stay:
 //
@@ -88,7 +86,7 @@ func (h History) Stale(p Path) (Move, error) {
 	names = slices.DeleteFunc(names, func(name string) bool {
 		path := filepath.Join(disk.resolve(p.Dir), name)
 		target, _ := filepath.EvalSymlinks(path) // a broken link moves
-		return InMember(name) || within(disk.resolve(h.Data), target) || disk.inUse(path, since)
+		return InMember(name) || notation.Inside(target, disk.resolve(h.Data)) || disk.inUse(path, since)
 	})
 	return Move{From: p.Dir, Names: names, To: p.near(&disk, "files")}, disk.err
 }

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 )
@@ -86,7 +87,7 @@ func (s *search) oldEtcd() (Manifest, error) {
 	if image == "" {
 		return Manifest{}, fmt.Errorf("the snapshot does not show its image of etcd %s", s.Etcd)
 	}
-	if minor(versionOf(image)) == "3.4" && minor(versionOf(Image(current, nodesetup.EtcdComponent))) != "3.4" {
+	if notation.MinorVersion(versionOf(image)) == "3.4" && notation.MinorVersion(versionOf(Image(current, nodesetup.EtcdComponent))) != "3.4" {
 		return Manifest{}, errors.New("the current manifest may have flags that etcd 3.4 does not know")
 	}
 
@@ -120,7 +121,7 @@ func (s *search) pinnedEtcd() string {
 	if at := strings.LastIndex(name, ":"); at > strings.LastIndex(name, "/") {
 		name = name[:at]
 	}
-	if image := name + ":" + tag; minor(versionOf(image)) == s.Etcd {
+	if image := name + ":" + tag; notation.MinorVersion(versionOf(image)) == s.Etcd {
 		return image
 	}
 	return ""

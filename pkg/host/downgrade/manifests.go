@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 )
 
@@ -79,7 +80,7 @@ func (p *Past) nameOf(n Node) string {
 func (s *search) checkVersions() error {
 	for _, component := range nodesetup.ClientComponents() {
 		pod := s.pod(s.name, component)
-		if was := versionOf(pod.Image); was != nil && minor(was) != minor(s.version) {
+		if was := versionOf(pod.Image); was != nil && notation.MinorVersion(was) != notation.MinorVersion(s.version) {
 			return duringUpgrade(s.version, pod, was)
 		}
 	}
@@ -95,7 +96,7 @@ func (s *search) checkVersions() error {
 func (s *search) checkEtcdVersion() error {
 	was := versionOf(s.image(s.name, nodesetup.EtcdComponent))
 	now := versionOf(Image(s.node.Current[nodesetup.EtcdComponent], nodesetup.EtcdComponent))
-	if was != nil && now != nil && now.LessThan(*was) && minor(now) != minor(was) {
+	if was != nil && now != nil && now.LessThan(*was) && notation.MinorVersion(now) != notation.MinorVersion(was) {
 		return hint.New(fmt.Errorf("%w: the snapshot is from etcd %s, which is newer than %s on this node", ErrRefused, was, now), earlier)
 	}
 	return nil
@@ -112,7 +113,7 @@ func (s *search) isOld(component string, m *staticpod.Manifest) bool {
 		sameVersion := has != nil && wanted != nil && has.Equal(*wanted)
 		return image == want || sameVersion
 	case component == nodesetup.EtcdComponent:
-		return s.Etcd == "" || minor(has) == s.Etcd
+		return s.Etcd == "" || notation.MinorVersion(has) == s.Etcd
 	}
 
 	tag := ":v" + strings.ReplaceAll(s.version.String(), "+", "_") // as kubeadm writes it
@@ -152,7 +153,7 @@ func (s *search) find(ctx context.Context, component string) (Manifest, error) {
 // adapt returns an old manifest for this node, and for the version of etcd in it.
 func (s *search) adapt(component string, m *staticpod.Manifest) (_ *staticpod.Manifest, err error) {
 	if component == nodesetup.EtcdComponent {
-		if m, err = withFlagsOf(cmp.Or(minor(versionOf(Image(m, component))), s.Etcd), m); err != nil {
+		if m, err = withFlagsOf(cmp.Or(notation.MinorVersion(versionOf(Image(m, component))), s.Etcd), m); err != nil {
 			return nil, err
 		}
 	}

@@ -2,10 +2,13 @@ package downgrade
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 )
 
 // Admission changes a mirror pod, but never the static pod. So a mirror pod only provides the values that depend on the
@@ -85,7 +88,7 @@ func mergeMounts(c, old *corev1.Container, current, mirror *corev1.Pod) []corev1
 	mounts := slices.DeleteFunc(slices.Clone(old.VolumeMounts), func(m corev1.VolumeMount) bool { return !isHostPath(mirror, m.Name) })
 	for _, m := range c.VolumeMounts {
 		needed := !isHostPath(current, m.Name) || slices.ContainsFunc(c.Env, func(v corev1.EnvVar) bool {
-			return strings.HasPrefix(v.Value+"/", strings.TrimSuffix(m.MountPath, "/")+"/")
+			return notation.Inside(v.Value, path.Clean(m.MountPath))
 		})
 		if needed && !slices.ContainsFunc(mounts, func(taken corev1.VolumeMount) bool { return taken.MountPath == m.MountPath }) {
 			mounts = append(mounts, m)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
 )
 
@@ -22,7 +23,7 @@ import (
 func (p *Past) checkNotUpgrading(cluster *semver.Version) error {
 	for _, pod := range p.Pods {
 		for _, was := range []*semver.Version{versionOf(pod.Image), versionOf(pod.running)} {
-			if pod.Component != nodesetup.EtcdComponent && was != nil && cluster.LessThan(*was) && minor(was) != minor(cluster) {
+			if pod.Component != nodesetup.EtcdComponent && was != nil && cluster.LessThan(*was) && notation.MinorVersion(was) != notation.MinorVersion(cluster) {
 				return duringUpgrade(cluster, pod, was)
 			}
 		}

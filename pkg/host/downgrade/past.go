@@ -53,7 +53,7 @@ func Read(ctx context.Context, f *snapshot.File) (*Past, error) {
 
 	p := &Past{Pods: []Pod{}}
 	if v, err := semver.NewVersion(facts.ClusterVersion); err == nil {
-		p.Etcd = minor(v)
+		p.Etcd = notation.MinorVersion(v)
 	}
 
 	// The keys can have any --etcd-prefix.
@@ -175,11 +175,11 @@ func (p *Past) pod(node, component string) Pod {
 // upgrades etcd first, so the etcd of this node may have been ahead of the data. Then it gets the image of another node.
 func (p *Past) image(node, component string) string {
 	own := p.pod(node, component).Image
-	if component != nodesetup.EtcdComponent || p.Etcd == "" || minor(versionOf(own)) == p.Etcd {
+	if component != nodesetup.EtcdComponent || p.Etcd == "" || notation.MinorVersion(versionOf(own)) == p.Etcd {
 		return own
 	}
 	for _, pod := range p.Pods {
-		if pod.Component == nodesetup.EtcdComponent && minor(versionOf(pod.Image)) == p.Etcd {
+		if pod.Component == nodesetup.EtcdComponent && notation.MinorVersion(versionOf(pod.Image)) == p.Etcd {
 			return pod.Image
 		}
 	}
@@ -190,12 +190,4 @@ func (p *Past) image(node, component string) string {
 func versionOf(image string) *semver.Version {
 	v, _ := kubeadm.ImageVersion(image)
 	return v
-}
-
-// minor returns a minor version such as "3.6", or "" for nil.
-func minor(v *semver.Version) string {
-	if v == nil {
-		return ""
-	}
-	return fmt.Sprintf("%d.%d", v.Major, v.Minor)
 }

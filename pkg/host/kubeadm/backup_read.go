@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 )
@@ -83,7 +84,7 @@ func (r reader) read(named reference) error {
 		if err != nil {
 			continue
 		}
-		if !inner.needed && !exists(r.locate(innerHost)) {
+		if !inner.needed && !disk.Exists(r.locate(innerHost)) {
 			continue
 		}
 		if err := r.read(inner); err != nil {
@@ -105,11 +106,6 @@ func (r reader) readDirectory(dir, host string) error {
 		}
 	}
 	return nil
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
 }
 
 // public matches directories with public CA certificates, which confined helper pods do not mount.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/host/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
@@ -126,7 +127,7 @@ func (p *places) hasExpectedName(path string) bool {
 
 // isUnused reports whether a directory is from a restore that is unfinished or was rolled back.
 func (p *places) isUnused(path string) bool {
-	contains := func(dir string) bool { return path == dir || strings.HasPrefix(path, dir+"/") }
+	contains := func(dir string) bool { return notation.Inside(path, dir) }
 	return strings.Contains(path, ".part-") || slices.ContainsFunc(p.unused, contains)
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 )
 
@@ -217,7 +218,7 @@ func (m *PodMember) place(flag string) (PodPlace, error) {
 	claims := m.list(VarClaims)
 	innermost := ""
 	for _, mount := range slices.Concat(claims, m.list(VarMounts)) {
-		if strings.HasPrefix(p.Path+"/", mount+"/") && len(mount) > len(innermost) {
+		if notation.Inside(p.Path, mount) && len(mount) > len(innermost) {
 			innermost = mount
 		}
 	}

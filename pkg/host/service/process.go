@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/prometheus/procfs"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 )
 
 // ErrHidden is returned for a directory that exists only in the container of a process.
@@ -219,7 +221,7 @@ func (p *Process) HostPath(name string) (string, error) {
 
 	at := slices.IndexFunc(theirs, func(m *procfs.MountInfo) bool { return m.MountPoint == "/" })
 	for i, m := range theirs { // find the innermost mount; if there are several at that path, the last one
-		if _, inside := below(m.MountPoint, name); inside && (at < 0 || len(m.MountPoint) >= len(theirs[at].MountPoint)) {
+		if notation.Inside(name, m.MountPoint) && (at < 0 || len(m.MountPoint) >= len(theirs[at].MountPoint)) {
 			at = i
 		}
 	}
@@ -227,12 +229,12 @@ func (p *Process) HostPath(name string) (string, error) {
 		return "", ErrHidden
 	}
 
-	rest, _ := below(theirs[at].MountPoint, name)
+	rest, _ := notation.Below(name, theirs[at].MountPoint)
 	source := path.Join(theirs[at].Root, rest) // path on its file system
 	// A directory can have several paths, as /var has with OSTree. Manifests name the one in the bind mount.
 	slices.SortStableFunc(ours, func(a, b *procfs.MountInfo) int { return len(b.Root) - len(a.Root) })
 	for _, m := range ours {
-		if rest, inside := below(m.Root, source); inside && m.MajorMinorVer == theirs[at].MajorMinorVer {
+		if rest, inside := notation.Below(source, m.Root); inside && m.MajorMinorVer == theirs[at].MajorMinorVer {
 			if here := path.Join(m.MountPoint, rest); same(here, p.File(name)) {
 				return here, nil
 			}
@@ -249,12 +251,4 @@ func ownMounts() ([]*procfs.MountInfo, error) {
 		return procfs.GetProcMounts(1)
 	}
 	return own, err
-}
-
-// below returns the path of name relative to dir. inside reports whether name is dir or below it.
-func below(dir, name string) (rest string, inside bool) {
-	if dir == name {
-		return "", true
-	}
-	return strings.CutPrefix(name, strings.TrimSuffix(dir, "/")+"/")
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 )
 
@@ -140,7 +141,7 @@ func changesSettings(script string, env map[string]string) bool {
 		outside := path.Clean(v[1])
 		inside := path.Clean(v[2])
 		for _, value := range env {
-			if outside != inside && strings.HasPrefix(value+"/", inside+"/") {
+			if outside != inside && notation.Inside(value, inside) {
 				return true
 			}
 		}

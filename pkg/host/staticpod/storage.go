@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 )
 
 // Storage contains the directories in which an etcd stores its data.
@@ -126,7 +127,7 @@ func (m *Manifest) locate(c *Container, dir string) (*Location, *Mount, error) {
 	var mount *Mount
 	for i := range c.Mounts {
 		candidate := &c.Mounts[i]
-		if _, inside := below(candidate.Path, dir); inside && (mount == nil || len(path.Clean(candidate.Path)) > len(path.Clean(mount.Path))) {
+		if notation.Inside(dir, path.Clean(candidate.Path)) && (mount == nil || len(path.Clean(candidate.Path)) > len(path.Clean(mount.Path))) {
 			mount = candidate
 		}
 	}
@@ -144,19 +145,10 @@ func (m *Manifest) locate(c *Container, dir string) (*Location, *Mount, error) {
 		if !path.IsAbs(v.HostPath) {
 			return nil, nil, fmt.Errorf("%w: volume %q, which contains %s, has no hostPath", ErrNotOnHost, v.Name, dir)
 		}
-		rest, _ := below(mount.Path, dir)
+		rest, _ := notation.Below(dir, path.Clean(mount.Path))
 		return &Location{Path: dir, Volume: v.Name, VolumePath: path.Clean(v.HostPath), Below: strings.TrimPrefix(path.Join("/", mount.SubPath, rest), "/")}, mount, nil
 	}
 	return nil, nil, fmt.Errorf("%w: volume %q, which is mounted at %s, is not in the manifest", ErrManifest, mount.Volume, mount.Path)
-}
-
-// below returns the path of dir relative to parent, and whether dir is parent or inside it.
-func below(parent, dir string) (rest string, inside bool) {
-	parent = path.Clean(parent)
-	if dir == parent {
-		return "", true
-	}
-	return strings.CutPrefix(dir, strings.TrimSuffix(parent, "/")+"/")
 }
 
 // findOthers sets Others for the locations of s. It returns ErrShared for a mount inside etcd's directories, because
@@ -174,7 +166,7 @@ func (m *Manifest) findOthers(s *Storage, etcd *Container, flags Flags) error {
 	for i := range etcd.Mounts {
 		mount := &etcd.Mounts[i]
 		for _, l := range s.locations() {
-			if _, inside := below(l.Path, path.Clean(mount.Path)); inside && !own[mount] {
+			if notation.Inside(path.Clean(mount.Path), path.Clean(l.Path)) && !own[mount] {
 				return hint.New(fmt.Errorf("%w: volume %q is mounted at %s, inside %s", ErrShared, mount.Volume, mount.Path, l.Path),
 					"a restored directory would get the old files of that volume: give etcd its WAL with --wal-dir, or remove the mount")
 			}

@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 )
 
@@ -204,7 +205,7 @@ func paths(pods []*corev1.Pod, k kubelet) ([]Path, error) {
 	for _, p := range pods {
 		for _, v := range hostPaths(p) {
 			switch {
-			case inside(v.Name, nodesetup.KubernetesDir):
+			case notation.Inside(v.Name, nodesetup.KubernetesDir):
 			case isComponent(p, "etcd"):
 				all = append(all, Path{Name: path.Dir(v.Name), Type: corev1.HostPathDirectory})
 			case isComponent(p, "kube-apiserver") && !isAuthorities(v.Name):
@@ -244,7 +245,7 @@ func hostPaths(p *corev1.Pod) (found []Path) {
 // certificates, which kubeadm mounts into every API server.
 func isAuthorities(dir string) bool {
 	for _, known := range []string{"/etc/ssl", "/etc/pki", "/etc/ca-certificates", "/usr/share/ca-certificates", "/usr/local/share/ca-certificates"} {
-		if inside(dir, known) {
+		if notation.Inside(dir, known) {
 			return true
 		}
 	}
@@ -259,7 +260,7 @@ func sockets(socket string) []Path {
 		dir = "/run/" + rest
 	}
 	all := []Path{{Name: dir, Type: corev1.HostPathDirectory}}
-	if inside(dir, "/run") {
+	if notation.Inside(dir, "/run") {
 		all = append(all, Path{Name: "/var" + dir, Type: corev1.HostPathDirectory})
 	}
 	return all
@@ -280,16 +281,11 @@ func outermost(all []Path) []Path {
 	var kept []Path
 	for _, p := range all {
 		covered := slices.ContainsFunc(kept, func(outer Path) bool {
-			return inside(p.Name, outer.Name) && (!outer.ReadOnly || p.ReadOnly)
+			return notation.Inside(p.Name, outer.Name) && (!outer.ReadOnly || p.ReadOnly)
 		})
 		if !covered {
 			kept = append(kept, p)
 		}
 	}
 	return kept
-}
-
-// inside reports whether a path is dir or inside it.
-func inside(name, dir string) bool {
-	return name == dir || dir == "/" || strings.HasPrefix(name, dir+"/")
 }

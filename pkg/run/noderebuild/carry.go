@@ -79,7 +79,7 @@ func (p *Plan) createDirectories(cluster map[string]any) {
 // brings reports whether the plan copies a file to this machine, or any file below a directory.
 func (p *Plan) brings(name string) bool {
 	name = path.Clean(name)
-	return slices.ContainsFunc(p.Files, func(f File) bool { return f.Path == name || strings.HasPrefix(f.Path, name+"/") })
+	return slices.ContainsFunc(p.Files, func(f File) bool { return notation.Inside(f.Path, name) })
 }
 
 // setPortFrom sets the port of the API server from the old manifests, because kubeadm's ClusterConfiguration does not

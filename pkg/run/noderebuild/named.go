@@ -85,7 +85,7 @@ func (p *Plan) missingFor(host kubeadm.Node, pods []*staticpod.Manifest) ([]stri
 	}
 	files, err := kubeadm.MissingFiles(pods, p.places(), func(name string) string {
 		for _, f := range p.Files {
-			if strings.HasPrefix(f.Path+"/", name+"/") { // name can be a directory
+			if notation.Inside(f.Path, name) { // name can be a directory
 				return strings.TrimSuffix(f.From, filepath.FromSlash(strings.TrimPrefix(f.Path, name)))
 			}
 		}

@@ -3,9 +3,9 @@ package noderun
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/host/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
@@ -68,7 +68,7 @@ func (m *Machine) RemoveReplacements(ctx context.Context) error {
 func (p *Part) NextEtcd() string {
 	for _, r := range p.Replacements {
 		if v, err := kubeadm.ImageVersion(r.Image); err == nil && r.Component == controlplane.Etcd {
-			return fmt.Sprintf("%d.%d", v.Major, v.Minor)
+			return notation.MinorVersion(v)
 		}
 	}
 	return ""

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
@@ -138,7 +139,7 @@ func (s *subject) manifestParking(context.Context) []Finding {
 
 	from := s.Facts.Manifests.Path
 	to := s.Node.Path(s.Parking)
-	if !filepath.IsAbs(s.Parking) || inside(to, from) {
+	if !filepath.IsAbs(s.Parking) || disk.Inside(to, from) {
 		return bad(hint.New(fmt.Errorf("%w: %s cannot be used to hide manifests from the kubelet", ErrNode, to),
 			"choose a directory next to %s", from))
 	}

@@ -182,12 +182,6 @@ func writable(dir string) error {
 	return hint.New(fmt.Errorf("%w: no file can be created in %s: %w", ErrNode, dir, err), "inspect it: ls -ld %s; lsattr -d %s", hint.Path(dir), hint.Path(dir))
 }
 
-// inside reports whether path is dir or lies below it.
-func inside(path, dir string) bool {
-	rel, err := filepath.Rel(dir, path)
-	return err == nil && filepath.IsLocal(rel)
-}
-
 // need is the space that a restore needs on one file system.
 type need struct {
 	dir         string // an existing directory on it

@@ -11,6 +11,7 @@ import (
 	"github.com/coreos/go-semver/semver"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/contents"
@@ -219,8 +220,6 @@ func (s *subject) unknownVersion(e *node.Etcd) []Finding {
 		"make sure that etcd is at least 3.4.32, 3.5.14 or 3.6.0: older versions can lose the raised revision in a crash"))
 }
 
-func minorOf(v *semver.Version) string { return fmt.Sprintf("%d.%d", v.Major, v.Minor) }
-
 // snapshotVersion compares the version of the snapshot with the version of the node's etcd. etcd
 // refuses data from a later version, and this would only show after everything was stopped.
 func (s *subject) snapshotVersion(ctx context.Context) []Finding {
@@ -258,6 +257,6 @@ func tooNew(what, version string, server *semver.Version) error {
 	if cmp.Or(cmp.Compare(v.Major, server.Major), cmp.Compare(v.Minor, server.Minor)) <= 0 {
 		return nil
 	}
-	return hint.New(fmt.Errorf("%w: %s %s, and etcd %s would not start on it", safety.ErrVersion, what, minorOf(v), server),
-		"make a new plan for the installed version %s, or change the image to %s first", minorOf(server), minorOf(v))
+	return hint.New(fmt.Errorf("%w: %s %s, and etcd %s would not start on it", safety.ErrVersion, what, notation.MinorVersion(v), server),
+		"make a new plan for the installed version %s, or change the image to %s first", notation.MinorVersion(server), notation.MinorVersion(v))
 }

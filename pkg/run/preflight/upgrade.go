@@ -41,7 +41,7 @@ func (s *subject) kubernetesVersion(ctx context.Context) []Finding {
 		return skip("the version of Kubernetes in the snapshot is %q", s.Version)
 	}
 
-	sameMinor := minorOf(was) == minorOf(server)
+	sameMinor := notation.MinorVersion(was) == notation.MinorVersion(server)
 	switch {
 	case was.LessThan(*server):
 		return append(warn(hint.New(fmt.Errorf("the snapshot is from Kubernetes %s, before the upgrade of this API server to %s: the restore brings back the old objects, "+
@@ -49,7 +49,7 @@ func (s *subject) kubernetesVersion(ctx context.Context) []Finding {
 			"to downgrade the control plane to %s, too, add this flag: --downgrade", was)), s.kubeletAccess()...)
 	case !sameMinor:
 		err := hint.New(fmt.Errorf("the snapshot is from Kubernetes %s, and this API server has version %s: it may not be able to read all objects", was, server),
-			"use a snapshot from Kubernetes %s, or write version %s into the manifests of the control plane", minorOf(server), was)
+			"use a snapshot from Kubernetes %s, or write version %s into the manifests of the control plane", notation.MinorVersion(server), was)
 		if s.isBeingUpgradedTo(ctx, was) {
 			return warn(err)
 		}

@@ -3,10 +3,11 @@ package schema
 import (
 	"cmp"
 	"fmt"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 )
 
 // Member is a value of the members bucket, with its fields in etcd's order.
@@ -46,7 +47,7 @@ func ParseMemberKey(k []byte) (id uint64, err error) {
 func (m Member) Label() string {
 	host := ""
 	if len(m.PeerURLs) > 0 {
-		host = hostOf(m.PeerURLs[0])
+		host = notation.HostOf(m.PeerURLs[0])
 	}
 	return cmp.Or(m.Name, host, MemberKey(m.ID))
 }
@@ -54,15 +55,7 @@ func (m Member) Label() string {
 // Is reports whether word identifies the member: by its name, its ID, a peer URL or the host of a peer URL.
 func (m Member) Is(word string) bool {
 	byNameOrID := word == m.Name || strings.ToLower(word) == MemberKey(m.ID)
-	return word != "" && (byNameOrID || slices.ContainsFunc(m.PeerURLs, func(u string) bool { return word == u || word == hostOf(u) }))
-}
-
-func hostOf(raw string) string {
-	u, err := url.Parse(raw)
-	if err != nil {
-		return ""
-	}
-	return u.Hostname()
+	return word != "" && (byNameOrID || slices.ContainsFunc(m.PeerURLs, func(u string) bool { return word == u || word == notation.HostOf(u) }))
 }
 
 // ConfState contains the IDs of Raft's voters and learners. It is a value of the meta bucket since etcd 3.5.

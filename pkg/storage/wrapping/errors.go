@@ -86,11 +86,5 @@ func newName(name, extension string) string {
 		stem = strings.TrimSuffix(strings.TrimSuffix(base, filepath.Ext(base)), extension)
 	}
 
-	free := stem + extension
-	for n := 2; ; n++ {
-		if _, err := os.Lstat(free); err != nil {
-			return hint.Path(free)
-		}
-		free = fmt.Sprintf("%s-%d%s", stem, n, extension)
-	}
+	return hint.Path(hint.FreeName(stem+extension, stem+"-", extension))
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -136,8 +137,7 @@ func (a *Access) location(url string) (string, error) {
 		return "", err
 	}
 	if dir != "" {
-		dir, err = filepath.Abs(dir)
-		return "file:" + strings.TrimSuffix(filepath.ToSlash(resolve(dir)), "/") + "/", err
+		return "file:" + strings.TrimSuffix(filepath.ToSlash(disk.Resolve(dir)), "/") + "/", nil
 	}
 
 	settings, err := bucket.SettingsFor(url, a.getenv)
@@ -146,17 +146,6 @@ func (a *Access) location(url string) (string, error) {
 		text += strings.ToLower(strings.TrimRight(settings[name], "/")) + " "
 	}
 	return text + strings.TrimRight(url, "/") + "/", err
-}
-
-// resolve returns an absolute path without symbolic links. Its last parts need not exist.
-func resolve(path string) string {
-	if resolved, err := filepath.EvalSymlinks(path); err == nil {
-		return resolved
-	}
-	if parent := filepath.Dir(path); parent != path {
-		return filepath.Join(resolve(parent), filepath.Base(path))
-	}
-	return path
 }
 
 // checkApart returns an error unless the source and the destination are whole archives in separate places.

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -69,23 +68,12 @@ func (d *mountedDisk) check(ctx context.Context, needsConfigured func() bool) er
 		return hint.New(fmt.Errorf("%s is not mounted, and it contains the archive", d.last), "mount it again")
 	}
 
-	path = resolve(path) + "/"
+	path = disk.Resolve(path)
 	d.last = ""
 	for _, at := range mounted {
-		if strings.HasPrefix(path, strings.TrimSuffix(at, "/")+"/") && len(at) > len(d.last) {
+		if disk.Inside(path, at) && len(at) > len(d.last) {
 			d.last = at
 		}
 	}
 	return nil
-}
-
-// resolve replaces the symbolic links in the existing part of an absolute path.
-func resolve(path string) string {
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		return target
-	}
-	if parent := filepath.Dir(path); parent != path {
-		return filepath.Join(resolve(parent), filepath.Base(path))
-	}
-	return path
 }

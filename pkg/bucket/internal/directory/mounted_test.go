@@ -81,7 +81,7 @@ func TestBelowMountPoint(t *testing.T) {
 // TestUnmountedLater unmounts a file system that is not configured, and to which a link leads.
 func TestUnmountedLater(t *testing.T) {
 	t.Parallel()
-	root, dir := t.TempDir(), resolve(t.TempDir())
+	root, dir := t.TempDir(), disk.Resolve(t.TempDir())
 	kit.Must(t, os.Symlink(dir, root+"/link"))
 	d := &mountedDisk{path: root + "/link/archive", info: root + "/mountinfo", root: root}
 	for _, at := range []string{dir, "/other", dir} {

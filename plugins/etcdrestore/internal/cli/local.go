@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/util/cert"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
@@ -39,7 +40,7 @@ func ThisMachine() Machine {
 
 // AssumeLocal sets --local if the machine is a control-plane node, and the command has no other way to its cluster.
 func (m Machine) AssumeLocal(cmd *cobra.Command, streams Streams, opts *Options) error {
-	if !lacksNodeFlags(cmd) || !exists(m.Node.Path(nodesetup.KubernetesDir)) {
+	if !lacksNodeFlags(cmd) || !disk.Exists(m.Node.Path(nodesetup.KubernetesDir)) {
 		return nil
 	}
 	m.Node = m.Node.Read()
@@ -95,15 +96,10 @@ func lacksNodeFlags(cmd *cobra.Command) bool {
 
 // isControlPlaneNode also recognizes a node whose manifests were moved aside.
 func (m Machine) isControlPlaneNode() bool {
-	if exists(filepath.Join(m.Node.ManifestFolder(), "kube-apiserver.yaml")) {
+	if disk.Exists(filepath.Join(m.Node.ManifestFolder(), "kube-apiserver.yaml")) {
 		return true
 	}
-	return exists(m.Node.PKI("apiserver.crt")) && exists(m.Node.KubeletConfig())
-}
-
-func exists(file string) bool {
-	_, err := os.Stat(file)
-	return err == nil
+	return disk.Exists(m.Node.PKI("apiserver.crt")) && disk.Exists(m.Node.KubeletConfig())
 }
 
 // whyLocal returns the reason to assume --local, or "" if the user may mean another cluster, or its API server may work.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"path"
 	"slices"
 	"strings"
@@ -24,13 +23,8 @@ import (
 // Download returns the words of the command that copies a snapshot from a node, and the name of the new local file.
 func Download(at notation.NodePath) (save hint.Command, file string) {
 	name := strings.TrimLeft(path.Base(at.File), "-/.")
-	file = cmp.Or(name, "snapshot.db")
-	for n := 2; ; n++ {
-		if _, err := os.Lstat(file); err != nil {
-			return hint.Plugin("save", file).Flag("node", at.String()), file
-		}
-		file = fmt.Sprintf("%d-%s", n, name)
-	}
+	file = hint.FreeName(cmp.Or(name, "snapshot.db"), "", "-"+name)
+	return hint.Plugin("save", file).Flag("node", at.String()), file
 }
 
 // NeedsLocal returns an error if one of the names is a file on a node. reader is the command or flag that takes them.

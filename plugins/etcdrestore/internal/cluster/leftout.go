@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"net/url"
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
@@ -71,20 +70,11 @@ func isEndpoint(plane *topology.ControlPlane, name string) bool {
 		return false
 	}
 	onNode := func(server string) bool {
-		return slices.ContainsFunc(n.Member.PeerURLs, func(peer string) bool { return hostIn(peer) == hostIn(server) })
+		return slices.ContainsFunc(n.Member.PeerURLs, func(peer string) bool { return notation.HostOf(peer) == notation.HostOf(server) })
 	}
 	return !hasAPIServer(plane) || slices.ContainsFunc(plane.Nodes, func(o topology.Node) bool {
 		return o.Report != nil && slices.ContainsFunc(o.Report.APIServer.EtcdServers, onNode)
 	})
-}
-
-// hostIn returns the host of a URL, or "" if the URL is invalid.
-func hostIn(raw string) string {
-	u, err := url.Parse(raw)
-	if err != nil {
-		return ""
-	}
-	return u.Hostname()
 }
 
 // hasAPIServer reports whether any node that has answered runs an API server.
