@@ -57,7 +57,7 @@ func TestChainInUnits(t *testing.T) {
 		e.leadEvents(t)
 		last.Shell(t, `systemctl stop etcd-events; mv /var/lib/etcd-events /tmp/lost
 			sed -i s/STATE=new/STATE=existing/ /etc/etcd-events.env; systemctl start --no-block etcd-events`)
-		e.replaceEvents(t, "the etcd for events cannot continue with its data")
+		e.replaceEvents(t, "etcd-events is crash-looping")
 		last.Shell(t, "ls /var/lib/etcd-events/member-aside-*/wal")
 	})
 	step(t, "stopped events member without data", func(t *testing.T) {

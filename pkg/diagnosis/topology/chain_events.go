@@ -44,17 +44,25 @@ func (r *Report) eventsDown() []problem {
 		return p.replaceEvents("the etcd for events has no data, and " + p.clause(why))
 	case why == crashing && slices.ContainsFunc([]*regexp.Regexp{damagedData, misfit, rejection}, p.endsWith):
 		return p.replaceEvents("the etcd for events cannot continue with its data, and " + p.clause(why))
+	case why == crashing && p.crashesWithoutLog(): // the old files are kept, so an attempt loses nothing
+		return p.replaceEvents(p.clause(why))
 	default:
 		return []problem{p.problem(why)}
 	}
 }
 
+// crashesWithoutLog reports whether a component has ended several times, and no log shows why.
+func (p program) crashesWithoutLog() bool {
+	k := p.component(p.name).Container
+	return k != nil && k.Restarts > 1 && k.LastWords == "" && len(p.facts().Errors) == 0
+}
+
 func (p program) endsWith(pattern *regexp.Regexp) bool { return pattern.MatchString(p.ending()) }
 
-// replaceEvents returns a problem that a new member ends. The actions after the first are for a cluster without a quorum.
+// replaceEvents returns a problem that a new member ends. The actions after the first remain if that is refused, or does not help.
 func (p program) replaceEvents(message string) []problem {
-	const anew = "if its other members have no quorum, bring them back; or give up the events: stop all its members, " +
-		"move their data away, and start them with --initial-cluster-state=new, then"
+	const anew = "fix the error in its log, and start its other members; if they have lost their data, too, stop all members of the etcd " +
+		"for events, move their data away, and start them with --initial-cluster-state=new, which discards the events, then"
 	return []problem{p.linkFixedBy(message,
 		decision.Action{Kind: decision.ReplaceEvents},
 		decision.Action{Kind: decision.ShowLog, Arg: p.name},

@@ -110,6 +110,12 @@ func TestFirstBrokenLink(t *testing.T) {
 			}},
 			"cannot continue with its data", on(decision.ReplaceEvents, ""),
 		},
+		"events without a log": {
+			changes{noEtcd, withEvents("exited", true), links(node.Link{URL: own}, failsAt(events, "/events")), func(r *topology.Report) {
+				r.Events.Container.Restarts, r.Events.Container.ExitCode = 3, 2
+			}},
+			"etcd-events is crash-looping: exit code 2", on(decision.ReplaceEvents, ""),
+		},
 		"events without a vote": {
 			changes{noEtcd, withEvents("running", true), links(node.Link{URL: own}, failsAt(events, "/events")), func(r *topology.Report) {
 				r.Events.Link = node.Link{ClusterID: "e1", Learner: true, Error: "it has no leader"}

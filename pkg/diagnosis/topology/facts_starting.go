@@ -62,6 +62,8 @@ func (p program) needsTime(why cause) bool {
 	switch why {
 	case aboutToStart:
 		return true
+	case crashing:
+		return p.facts().Unit.IsRetrying()
 	case notReady:
 		return p.hasJustStarted() || p.etcdJustCameBack()
 	case backingOff, stoppedByKubelet, notRunning:
