@@ -47,6 +47,39 @@ func TestInstallKeepsSettings(t *testing.T) {
 	}
 }
 
+// TestInstallKeepsHeartbeat checks that only the Secret has the URL, also if a refusal repeats the command.
+func TestInstallKeepsHeartbeat(t *testing.T) {
+	p, install := installing(t)
+	setCredentials(t, "PRUNE_", "PRUNER")
+	const token = "3f9c2a7e51"
+	const url = "https://127.0.0.1:1/ping/" + token + "?name=it's&run=1"
+	for _, step := range []struct {
+		flags, variable string
+		code            int
+		stored          bool
+	}{
+		{"--keep 14d --heartbeat " + url, "", 0, true},
+		{"-o json", "", 0, true},
+		{"--keep 7d --heartbeat " + url, "", 6, true},
+		{"--heartbeat ftp" + url, "", 2, true},
+		{"--heartbeat none", url, 0, false},
+		{"", "", 0, false},
+		{"", url, 0, true},
+		{"--heartbeat=", "", 0, true},
+	} {
+		t.Setenv("ETCDCTL_HEARTBEAT", step.variable)
+		got := install(strings.Fields(step.flags)...)
+		var secret struct{ Data map[string][]byte }
+		p.get(t, ofSecret, &secret)
+		if got.code != step.code || (string(secret.Data["ETCDCTL_HEARTBEAT"]) == url) != step.stored {
+			t.Errorf("%+v: %+v", step, got)
+		}
+		if strings.Contains(got.out+got.err+fmt.Sprint(p.objects), token) {
+			t.Errorf("%s: the output or an object has the URL: %+v", step.flags, got)
+		}
+	}
+}
+
 // TestCopyJobKeepsEncryption rotates the credentials of the copy.
 func TestCopyJobKeepsEncryption(t *testing.T) {
 	p, install := installing(t)

@@ -23,6 +23,8 @@ const (
 
 	// HeartbeatName is the name in the Secret, and the archivers' environment variable, for the URL of the heartbeat.
 	HeartbeatName = "ETCDCTL_HEARTBEAT"
+	// HeartbeatPlaceholder replaces that URL in printed commands.
+	HeartbeatPlaceholder = "HEARTBEAT_URL"
 )
 
 // keeperStatus is the file in which the keeper reports to the archiver.

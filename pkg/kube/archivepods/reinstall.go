@@ -47,7 +47,7 @@ func (is Installation) Command(jobs []Job) hint.Command {
 		c = c.Flag("sse-c-key", "FILE")
 	}
 	if is.Data[HeartbeatName] != nil && is.Secret == "" {
-		c = c.Flag("heartbeat", "HEARTBEAT_URL")
+		c = c.Flag("heartbeat", HeartbeatPlaceholder)
 	}
 	return c.Flag("image", is.Image).Flag("secret", is.Secret).When(is.KeepPKI, "keep-pki").When(is.Unencrypted, "unencrypted")
 }

@@ -97,6 +97,9 @@ func (o *ArchiveInstallOptions) retype(job *jobFlags) archivecmd.Retype {
 			if list, is := f.Value.(pflag.SliceValue); is {
 				value = strings.Join(list.GetSlice(), ",")
 			}
+			if f.Name == "heartbeat" && value != removal {
+				value = archivepods.HeartbeatPlaceholder
+			}
 			c = c.Flag(f.Name+"=", value)
 		})
 		return other.AddTo(c, job.policyPrefix()).Shell(archivecmd.KeyFlags(&o.Archives))
