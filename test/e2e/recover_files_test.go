@@ -36,6 +36,14 @@ func TestRecoverFiles(t *testing.T) {
 	}
 
 	step(t, "expired certificates", r.testExpired)
+	step(t, "expired kubelet", func(t *testing.T) {
+		file := strings.TrimSpace(s.node.Must(t, "readlink", "-f", "/var/lib/kubelet/pki/kubelet-client-current.pem"))
+		before := s.node.Must(t, "pgrep", "-x", "kube-apiserver")
+		s.node.Write(t, file, aged(t, s.node, "ca", s.node.Read(t, file)), 0o600)
+		s.node.Shell(t, "systemctl restart kubelet")
+		requireText(t, r.fixFiles(t, "renew the certificates with kubeadm"), "1 certificate has expired")
+		requireEqual(t, "the process of the API server", before, s.node.Must(t, "pgrep", "-x", "kube-apiserver"))
+	})
 	step(t, "manifests moved aside", func(t *testing.T) {
 		r.halt(t, `mkdir /root/aside; mv `+lab.ManifestDir+`/* /root/aside
 			sed 's|/var/lib/etcd|/var/lib/other|' /root/aside/etcd.yaml >/root/etcd.yaml

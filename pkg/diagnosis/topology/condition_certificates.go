@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 )
 
 // outdated applies if members or API servers are down only because their certificates have expired. Otherwise, the
@@ -124,8 +125,7 @@ func (c *ControlPlane) renewals() (a advice) {
 		a.Append(n.rereadCertificates())
 	}
 
-	isAdmin := func(k Certificate) bool { return k.Name == "admin.conf" }
-	if at := slices.IndexFunc(nodes, func(n *Node) bool { return slices.ContainsFunc(n.Report.Certificates, isAdmin) }); at >= 0 {
+	if at := slices.IndexFunc(nodes, func(n *Node) bool { return slices.Contains(n.Report.Repairs.Due, "admin.conf") }); at >= 0 {
 		a.Add(decision.Afterwards, "", "on other machines, replace the copies of "+nodesetup.AdminConfig+" by the new one from "+nodes[at].Name)
 	}
 	return a
@@ -142,11 +142,21 @@ func (n *Node) rereadCertificates() (a advice) {
 	staysExpired := func(c Certificate) bool { return strings.HasPrefix(c.Name, "apiserver") && !r.canSign(c) }
 	for _, name := range nodesetup.ClientComponents() {
 		keepsRunning := name == nodesetup.APIServerComponent && slices.ContainsFunc(r.old(), staysExpired)
-		if k := r.component(name); (k.File != "" || k.Unit != "") && !keepsRunning {
+		if k := r.component(name); (k.File != "" || k.Unit != "") && !keepsRunning && r.renewalConcerns(name) {
 			a.Add(decision.RestartComponent, n.Name, name)
 		}
 	}
 	return a
+}
+
+// renewalConcerns reports whether a renewal includes a certificate on which the API server or a controller depends.
+func (r *Report) renewalConcerns(component string) bool {
+	if component != nodesetup.APIServerComponent {
+		return slices.Contains(r.Repairs.Due, strings.TrimPrefix(component, "kube-")+".conf")
+	}
+	return slices.ContainsFunc(r.Repairs.Due, func(name string) bool {
+		return name != kubeadm.KubeletClientName && !strings.HasSuffix(name, ".conf")
+	})
 }
 
 // unrestarted returns the problems of controllers that still use the certificate from before a renewal.

@@ -90,8 +90,13 @@ func (r *Report) seekManifest() (command, then string) {
 }
 
 // mistyped reports whether etcd.yaml is in its place and has a syntax error.
-func (r *Report) mistyped() bool {
-	return slices.ContainsFunc(r.Manifests.Stray, func(f Stray) bool { return f.File == "etcd.yaml" && f.Problem == string(staticpod.ProblemMalformed) })
+func (r *Report) mistyped() bool { return r.isMalformed(nodesetup.EtcdComponent) }
+
+// isMalformed reports whether the file with kubeadm's name for a component is not a pod.
+func (r *Report) isMalformed(component string) bool {
+	return slices.ContainsFunc(r.Manifests.Stray, func(f Stray) bool {
+		return f.File == component+".yaml" && f.Problem == string(staticpod.ProblemMalformed)
+	})
 }
 
 func (r *Report) strayManifests() []problem {

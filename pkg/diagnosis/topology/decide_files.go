@@ -6,7 +6,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
-	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 )
 
 // withRepair returns a problem with the actions of recover in place of its steps, if the reports of all nodes permit them.
@@ -40,6 +39,9 @@ func (c *ControlPlane) repairFiles(d decision.Decision) decision.Decision {
 	for _, n := range c.reporting(func(*Report) bool { return true }) {
 		if c.IsOutsider(n) || d.HasOn(n.Name, decision.SetFlag) {
 			continue
+		}
+		if old := n.Report.old(); len(old) > 0 && a.HasOn(n.Name, decision.RenewCertificates) {
+			causes = append(causes, "On "+n.Name+", "+n.Report.expiredClause(old)+".")
 		}
 		created := n.createCertificates()
 		causes = append(causes, created.Reasons...)
@@ -86,13 +88,6 @@ func (n *Node) rewriteMalformed() (a advice) {
 		}
 	}
 	return a
-}
-
-// isMalformed reports whether the file with kubeadm's name for a component is not a pod.
-func (r *Report) isMalformed(component string) bool {
-	return slices.ContainsFunc(r.Manifests.Stray, func(f Stray) bool {
-		return f.File == component+".yaml" && f.Problem == string(staticpod.ProblemMalformed)
-	})
 }
 
 // revertEdits returns the advice for the manifests of a node that fail since an edit.

@@ -76,6 +76,33 @@ func TestFileActions(t *testing.T) {
 	}
 }
 
+// After a renewal, only the kubelet and the programs with a new certificate restart.
+func TestRestartsAfterRenewal(t *testing.T) {
+	t.Parallel()
+	for due, want := range map[string]string{
+		"kubelet-client admin.conf":         "",
+		"scheduler.conf":                    "kube-scheduler",
+		"apiserver controller-manager.conf": "kube-apiserver kube-controller-manager",
+	} {
+		input := topologytest.Situation(t, 1, "all well")
+		r := input.Answers[0].Report
+		names := strings.Fields(due)
+		r.Repairs = node.Repairs{Signable: names, Due: names, ClockSynchronized: true}
+		r.Certificates = []topology.Certificate{{Name: names[0], State: "bad", Error: "expired", Expires: new(r.Time.Add(-time.Hour))}}
+
+		plane := newPlane(t, input, topology.Choice{})
+		var got []string
+		for _, a := range plane.Decision().Actions {
+			if a.Is(decision.RestartComponent) {
+				got = append(got, a.Arg)
+			}
+		}
+		if strings.Join(got, " ") != want || !strings.HasPrefix(plane.Verdict.Message, "On cp1, 1 certificate has expired") {
+			t.Errorf("%s: %s: %v", due, plane.Verdict.Message, plane.Decision().Actions)
+		}
+	}
+}
+
 // A syntax error in the manifest of the API server is repaired while etcd serves.
 func TestMalformedManifestIsRewritten(t *testing.T) {
 	t.Parallel()

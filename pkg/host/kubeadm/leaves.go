@@ -23,6 +23,15 @@ type Leaf struct {
 // IsValid reports whether a time is in the period of the certificate.
 func (l Leaf) IsValid(at time.Time) bool { return !at.Before(l.NotBefore) && !at.After(l.NotAfter) }
 
+// dueWithin selects the valid certificates that are renewed, too. kubeadm creates them together, so the next outage would
+// follow within minutes or days. A certificate that an administrator has given a long life keeps it.
+const dueWithin = 30 * 24 * time.Hour
+
+// IsDue reports whether a renewal at a time includes a certificate.
+func IsDue(c *x509.Certificate, at time.Time) bool {
+	return at.Before(c.NotBefore) || at.Add(dueWithin).After(c.NotAfter)
+}
+
 // KubeletClientName is the name of the kubelet's client certificate.
 const KubeletClientName = kubeletClient
 

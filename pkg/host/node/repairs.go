@@ -13,6 +13,8 @@ import (
 type Repairs struct {
 	// Signable contains the names of the faulty certificates for which the node has a valid CA with its key.
 	Signable []string `json:"signable,omitempty"`
+	// Due contains the names of the certificates that a renewal would include. It is only set if a certificate is not valid now.
+	Due []string `json:"due,omitempty"`
 	// ClockSynchronized is true if a certificate is not valid now, and the kernel reports that NTP keeps the clock right.
 	ClockSynchronized bool `json:"clockSynchronized,omitempty"`
 	// Unrestarted contains the controllers that cannot use the API server, and were started before their kubeconfig changed.
@@ -32,12 +34,15 @@ func (l *inspector) addRepairs(ctx context.Context) {
 
 	f.Invalid = l.invalidCertificates()
 	f.Repairs.Signable = l.signable()
+	outOfDate := slices.ContainsFunc(f.Invalid, func(c Invalid) bool { return c.Period != nil })
+	if outOfDate {
+		f.Repairs.Due = l.due()
+	}
 	if l.node.Root != "" { // the clock and the addresses are those of another machine
 		return
 	}
 
-	f.Repairs.ClockSynchronized = slices.ContainsFunc(f.Invalid, func(c Invalid) bool { return c.Period != nil }) &&
-		l.cfg.Now.IsZero() && isClockSynchronized()
+	f.Repairs.ClockSynchronized = outOfDate && l.cfg.Now.IsZero() && isClockSynchronized()
 	f.Repairs.NewAddress = f.newAddress()
 	if l.cfg.CheckData && !f.Runs.Busy {
 		f.Repairs.Unrestarted = l.unrestarted()

@@ -97,6 +97,16 @@ func (l *inspector) signable() (names []string) {
 	return names
 }
 
+// due returns the value of Repairs.Due.
+func (l *inspector) due() (names []string) {
+	for _, leaf := range l.node.Leaves() {
+		if kubeadm.IsDue(leaf.Certificate, l.facts.Time) {
+			names = append(names, leaf.Name)
+		}
+	}
+	return names
+}
+
 // lacksAddress reports whether a readable certificate of etcd is not valid for a host that etcd advertises with it.
 func (f *Facts) lacksAddress(c Certificate) bool {
 	urls := map[string][]string{"etcd-peer": f.Etcd.PeerURLs, "etcd-server": f.Etcd.ClientURLs}[c.Name]

@@ -15,19 +15,13 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 )
 
-// dueWithin selects the valid certificates that are renewed, too. kubeadm creates them together, so the next outage would
-// follow within minutes or days. A certificate that an administrator has given a long life keeps it.
-const dueWithin = 30 * 24 * time.Hour
-
 // namesPerLine keeps the names of certificates within 80 columns.
 const namesPerLine = 3
 
 // RenewCertificates renews the certificates that are not valid, or are about to expire, if the node has a valid CA with its
 // key for them. The caller has checked the clock, and restarts the programs.
 func RenewCertificates(ctx context.Context, n Node, _ string) (*Change, error) {
-	isDue := func(c *x509.Certificate) bool {
-		return n.Time.Before(c.NotBefore) || n.Time.Add(dueWithin).After(c.NotAfter)
-	}
+	isDue := func(c *x509.Certificate) bool { return kubeadm.IsDue(c, n.Time) }
 	var due []kubeadm.Leaf
 	var names []string
 	var unsigned error
