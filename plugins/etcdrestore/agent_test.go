@@ -22,7 +22,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/link/agent"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
@@ -254,11 +253,11 @@ func (n never) Read([]byte) (int, error) {
 	return 0, n.ctx.Err()
 }
 
-// sweep runs node sweep and returns its output.
-func (u *uploads) sweep(t *testing.T) (report results.SweepReport, err error) {
+// sweep sends the request "sweep", and returns its answer.
+func (u *uploads) sweep(t *testing.T) (report agent.Swept, err error) {
 	t.Helper()
 	var out bytes.Buffer
-	if err := u.Run(t.Context(), transport.Command{Args: []string{"node", "sweep", "-o", "json"}, Stdout: &out}); err != nil {
+	if err := u.Run(t.Context(), transport.Command{Args: []string{"node", "request", "sweep"}, Stdout: &out}); err != nil {
 		return report, err
 	}
 	kit.Must(t, json.Unmarshal(out.Bytes(), &report))

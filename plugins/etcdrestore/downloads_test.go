@@ -164,7 +164,7 @@ func TestUploadsExpire(t *testing.T) {
 	kit.Must(t, os.MkdirAll(uploads, 0o700), os.WriteFile(uploads+"/new.db", nil, 0o600), os.WriteFile(uploads+"/lent-old.db", nil, 0o600),
 		os.Chtimes(uploads+"/lent-old.db", time.Time{}, time.Now().Add(-2*scratch.Retention)))
 	connect := func() string {
-		etcdrestore.Run(t.Context(), etcdrestore.Streams{In: new(bytes.Buffer), Out: t.Output(), ErrOut: t.Output()}, []string{"node", "sweep", "--hold", "--state-dir", state})
+		etcdrestore.Run(t.Context(), etcdrestore.Streams{In: new(bytes.Buffer), Out: t.Output(), ErrOut: t.Output()}, []string{"node", "hold", "--state-dir", state})
 		left, _ := fs.Glob(os.DirFS(uploads), "*")
 		return strings.Join(left, " ")
 	}

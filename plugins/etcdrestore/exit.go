@@ -25,6 +25,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/kube/undo"
 	"github.com/etcd-restore/etcd-restore/pkg/link/agent"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeserver"
 	helperpod "github.com/etcd-restore/etcd-restore/pkg/link/pod"
 	"github.com/etcd-restore/etcd-restore/pkg/link/ssh"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
@@ -129,7 +130,7 @@ func exitTable() exitcode.Table {
 		{Is: staticpod.ErrConfigFile, Code: exitcode.Refused},
 		{Is: staticpod.ErrSeveral, Code: exitcode.Refused},
 		{Is: node.ErrNeedsLive, Code: exitcode.Refused},
-		{Is: node.ErrRole, Code: exitcode.Refused},
+		{Is: nodeserver.ErrRole, Code: exitcode.Refused},
 		{Is: layout.ErrManaged, Code: exitcode.Refused},
 
 		{Is: encryption.ErrConfig, Code: exitcode.BadUsage},

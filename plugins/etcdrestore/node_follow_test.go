@@ -3,6 +3,7 @@ package etcdrestore_test
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -128,19 +129,22 @@ func TestTell(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "runs")
 	name, decision := carriesOut(t, path, func(r *journal.Run) error { return r.Intent("stage/go") })
-	for _, args := range [][]string{{"go"}, {"go", decision}, {"abort", name}, {"abort"}} {
-		if got := run(t, append([]string{"node", "tell", "--state-dir", path}, args...)...); got.code != 0 || !strings.Contains(got.out, name) || !strings.Contains(got.out, "No process is working on the restore") {
+	tell := func(signal, name string) []string {
+		return []string{"node", "request", "tell", fmt.Sprintf(`{"Signal":%q,"Run":%q}`, signal, name), "--state-dir", path}
+	}
+	for _, args := range [][2]string{{"go"}, {"go", decision}, {"abort", name}, {"abort"}} {
+		if got := run(t, tell(args[0], args[1])...); got.code != 0 {
 			t.Errorf("%v: %+v", args, got)
 		}
 		if _, err := os.Stat(filepath.Join(path, name, args[0])); err != nil {
 			t.Errorf("%v: %v", args, err)
 		}
 	}
-	if got := run(t, "node", "tell", "go", "--state-dir", path); got.code != 6 || !strings.Contains(got.err, "too late") || got.out != "" {
+	if got := run(t, tell("go", "")...); got.code != 6 || !strings.Contains(got.err, "too late") || got.out != "" {
 		t.Errorf("go after abort: %+v", got)
 	}
-	for _, args := range [][]string{{}, {"stop"}, {"go", "a", "b"}, {"go", "20261126T120000Z-0000"}} {
-		if got := run(t, append([]string{"node", "tell", "--state-dir", path}, args...)...); got.code != 2 {
+	for _, args := range [][2]string{{}, {"stop"}, {"go", "20261126T120000Z-0000"}} {
+		if got := run(t, tell(args[0], args[1])...); got.code != 2 {
 			t.Errorf("%v: %+v", args, got)
 		}
 	}

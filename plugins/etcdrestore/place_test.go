@@ -17,6 +17,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeserver"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cluster"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/node"
@@ -33,7 +34,7 @@ func somewhere(t *testing.T, root, kubeconfig string) *node.NodeOptions {
 	opts.Program = cli.Plugin
 	*opts.KubeConfig = filepath.Join(t.TempDir(), "kubeconfig")
 	kit.Must(t, os.WriteFile(*opts.KubeConfig, []byte(kubeconfig), 0o600))
-	return &node.NodeOptions{Options: opts, RootFS: root, StateDir: t.TempDir(), Streams: cli.Streams{Out: io.Discard, ErrOut: io.Discard}}
+	return &node.NodeOptions{Options: opts, Server: nodeserver.Server{RootFS: root, StateDir: t.TempDir()}, Streams: cli.Streams{Out: io.Discard, ErrOut: io.Discard}}
 }
 
 // TestPlace checks the output without a command in all situations.
@@ -209,7 +210,7 @@ func TestNoKubeconfig(t *testing.T) {
 	t.Setenv("KUBECONFIG", missing)
 	opts := cli.NewOptions()
 	*opts.KubeConfig = ""
-	here := &node.NodeOptions{Options: opts, RootFS: t.TempDir(), StateDir: t.TempDir(), Streams: cli.Streams{Out: io.Discard, ErrOut: io.Discard}}
+	here := &node.NodeOptions{Options: opts, Server: nodeserver.Server{RootFS: t.TempDir(), StateDir: t.TempDir()}, Streams: cli.Streams{Out: io.Discard, ErrOut: io.Discard}}
 	p, err := lookout{here}.look(t.Context())
 	kit.Must(t, err)
 	if p.Verdict.State != topology.StateUnknown || !strings.Contains(p.Verdict.Message, "$KUBECONFIG names "+missing) {

@@ -6,10 +6,12 @@ import (
 	"io"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeserver"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
 )
@@ -25,10 +27,25 @@ func (r *recorder) Name() string { return "cp1" }
 
 func (r *recorder) Run(_ context.Context, c transport.Command) error {
 	r.parse(c.Args)
+	if c.Args[1] == "request" {
+		r.accept(c)
+	}
 	if c.Stdout != nil {
 		fmt.Fprintln(c.Stdout, `{"absent": "it ends node follow"}`)
 	}
 	return nil
+}
+
+// accept gives a simple request to its handler, which decodes it.
+func (r *recorder) accept(c transport.Command) {
+	r.t.Helper()
+	input := []byte(strings.Join(c.Args[3:], ""))
+	if string(input) == "-" {
+		input, _ = io.ReadAll(c.Stdin) // it is in memory
+	}
+	if _, err := (nodeserver.Server{}).Accept(c.Args[2], input); err != nil {
+		r.t.Errorf("%q: %v", c.Args, err)
+	}
 }
 
 func (r *recorder) Leave(ctx context.Context, j transport.Job) error {

@@ -221,10 +221,10 @@ func markSecrets(root *cobra.Command) {
 	secret.Mark(root, secret.Open,
 		"add", "address", "as", "as-group", "as-uid", "as-user-extra", "assert-destroyed", "assert-rolled-back", "base", "cache-dir", "cluster", "cluster-id",
 		"context", "continue", "data-dir-mode", "dry-run", "endpoint", "endpoints", "etcd", "etcd-prefix", "except", "excerpt", "exclude-node", "from", "from-archive", "helper-image",
-		"hook", "id", "ignore-preflight-errors", "image", "job", "keep", "kubeadm-config", "lend", "limit-upload", "member", "members", "metrics", "name", "namespace", "needs", "network",
+		"hook", "id", "ignore-preflight-errors", "image", "job", "keep", "kubeadm-config", "lend", "limit-upload", "member", "members", "metrics", "name", "namespace", "network",
 		"node", "node-program", "old-data-of", "others-data-dir", "output", "pki", "proxy-url", "remove", "request-timeout", "rootfs", "secret", "selector",
 		"server", "sha256", "since", "snapshot", "sort-by", "source", "sse", "sse-kms-key-id", "ssh", "ssh-config", "state-dir", "tail", "template", "tls-server-name", "to",
-		"try-etcd", "until", "user")
+		"until", "user")
 	secret.Mark(root, secret.Open, "statefulset", "client-secret")
 	secret.Mark(root, secret.Open, "admit", "listen", "serve")  // transfers between nodes
 	secret.Mark(root, secret.Open, "accept", "copy", "max-age") // ready

@@ -36,7 +36,7 @@ func onlySnapshotX() map[string]string {
 	return map[string]string{
 		"archive/install.go":                  "archive an etcd without Kubernetes",
 		"cli/innode.go":                       "save a point in time of an archive as a file",
-		"node/archiver.go":                    "archive an etcd without certificates",
+		"pkg/link/nodeserver/archiver.go":     "archive an etcd without certificates",
 		"node/save.go":                        "combine data directories that were copied to one machine",
 		"object/diff_live.go":                 "log in to etcd with a password",
 		"object/plain.go":                     "write keys of other programs",

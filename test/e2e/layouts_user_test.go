@@ -180,7 +180,7 @@ func (u *user) expand(t *testing.T, text string) string {
 }
 
 var (
-	document  = regexp.MustCompile(`restore (node (send|pki|invite|follow)|completion|help|version|log|ready)|--help$`) // commands that print a document instead of advice; testReady follows the advice of ready
+	document  = regexp.MustCompile(`restore (node (send|request pki|request invite|follow)|completion|help|version|log|ready)|--help$`) // commands that print a document instead of advice; testReady follows the advice of ready
 	errorLine = regexp.MustCompile(`(?m)^error: `)
 )
 

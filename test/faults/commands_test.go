@@ -121,8 +121,8 @@ func (f fixtures) nodeCommands() map[string]command {
 	lent := map[string]string{transport.Uploads + "/lent-one.db": program}
 	job := map[string]string{"/etc/kubernetes/manifests/etcd-restore-job.yaml": jobManifest, transport.Logs + "/job.lock": ""}
 	return map[string]command{
-		"role":          {args: k("node role")},
-		"pki":           {args: k("node pki")},
+		"role":          {args: k("node request role")},
+		"pki":           {args: k("node request pki")},
 		"runs":          {args: k("node runs")},
 		"follow":        {args: k("node follow", restoredBy)},
 		"save":          {args: k("node save new.db"), varies: true},
@@ -130,25 +130,25 @@ func (f fixtures) nodeCommands() map[string]command {
 		"save old data": {args: k("node save new.db --old-data-of", restoredBy), varies: true},
 		"prune":         {args: k("node prune --yes", restoredBy), steps: true, moves: "/var/lib/etcd/member"},
 		"fix-paths":     {args: k("node fix-paths --yes"), steps: true, moves: "/var/lib/etcd/member"},
-		"tell":          {args: k("node tell abort 20261220T081416Z-zol2qi"), files: f.unfinishedRun(), stays: `/abort$`},                // a signal is never revoked
-		"receive":       {args: k("node receive --size", fmt.Sprint(len(program)), "--sha256", sum), input: f.upload, stays: `/uploads`}, // the next upload continues it
+		"tell":          {args: k(`node request tell {"Signal":"abort","Run":"20261220T081416Z-zol2qi"}`), files: f.unfinishedRun(), stays: `/abort$`}, // a signal is never revoked
+		"receive":       {args: k("node receive --size", fmt.Sprint(len(program)), "--sha256", sum), input: f.upload, stays: `/uploads`},               // the next upload continues it
 		"send":          {args: k("node send", transport.Uploads+"/lent-one.db"), files: lent},
-		"drop":          {args: k("node drop one"), files: lent},
-		"sweep":         {args: k("node sweep"), files: map[string]string{transport.Uploads + "/" + sum + ".part": "", transport.Logs + "/job.lock": ""}},
+		"drop":          {args: k(`node request drop {"Name":"one"}`), files: lent},
+		"sweep":         {args: k("node request sweep"), files: map[string]string{transport.Uploads + "/" + sum + ".part": "", transport.Logs + "/job.lock": ""}},
 		"install":       {args: k("node install", sum), stays: `/bin(/N(/kubectl-etcd_restore)?)?$`},
-		"archiver":      {args: k("node archiver --only"), files: map[string]string{transport.Dir + "/archiver/old/etcdctl-snapshot-x": ""}, stays: `/archiver/N(/etcdctl-snapshot-x)?$`},
+		"archiver":      {args: k(`node request install-archiver {"Only":true}`), files: map[string]string{transport.Dir + "/archiver/old/etcdctl-snapshot-x": ""}, stays: `/archiver/N(/etcdctl-snapshot-x)?$`},
 		"remove archiver": {
-			args:  k("node archiver --remove"),
+			args:  k("node request remove-archiver"),
 			files: map[string]string{transport.Dir + "/archiver/old/etcdctl-snapshot-x": "", "/var/lib/etcd-archive/writer": ""},
 		},
-		"peer-port":       {args: k("node peer-port", f.endpoint)},
-		"agent-pod run":   {args: k("node agent-pod run --name job -- version"), files: job, log: transport.Logs + "/job.log", stays: `job.log$`, varies: true},
-		"agent-pod sweep": {args: k("node agent-pod sweep"), files: job},
+		"reach-peer":    {args: k("node request reach-peer", `["`+f.endpoint+`"]`)},
+		"agent-pod run": {args: k("node agent-pod run --name job -- version"), files: job, log: transport.Logs + "/job.log", stays: `job.log$`, varies: true},
+		"sweep-agents":  {args: k("node request sweep-agents"), files: job},
 
 		// If a lock cannot be tested, its files must not be removed.
-		"sweep during a job":           {args: k("node sweep"), files: job, locked: transport.Logs + "/job.lock", code: refused},
-		"sweep during a connection":    {args: k("node sweep"), files: lent, locked: transport.Uploads, code: refused},
-		"agent-pod sweep during a job": {args: k("node agent-pod sweep"), files: job, locked: transport.Logs + "/job.lock"},
+		"sweep during a job":        {args: k("node request sweep"), files: job, locked: transport.Logs + "/job.lock", code: refused},
+		"sweep during a connection": {args: k("node request sweep"), files: lent, locked: transport.Uploads, code: refused},
+		"sweep-agents during a job": {args: k("node request sweep-agents"), files: job, locked: transport.Logs + "/job.lock"},
 	}
 }
 

@@ -42,8 +42,7 @@ func exceptions() map[string]exception {
 	const cluster = "it needs the nodes of a cluster"
 	add(cluster, "test/e2e TestCluster", "kubectl", "kubectl status", "kubectl save", "kubectl restore", "kubectl resume", "kubectl rollback",
 		"kubectl check", "kubectl report", "kubectl cleanup")
-	add(cluster, "test/e2e TestRecover", "kubectl recover", "kubectl node switch", "kubectl node reclaim")
-	add(cluster, "test/e2e TestRecoverActs", "kubectl node fix")
+	add(cluster, "test/e2e TestRecover", "kubectl recover")
 	add(cluster, "test/e2e TestDowngrade", "kubectl plan")
 	add(cluster, "test/e2e TestMixture", "kubectl prune")
 	add(cluster, "test/e2e TestBarrierInCluster", "kubectl fix-paths")
@@ -52,16 +51,15 @@ func exceptions() map[string]exception {
 	add(cluster, "test/e2e TestObjects", "kubectl undo")
 	add(cluster, "test/e2e TestArchive", "kubectl archive install", "kubectl archive status", "kubectl archive remove")
 	add(cluster, "test/e2e TestArchiveDirectory", "kubectl node directory")
-	add(cluster, "test/e2e TestEncryption", "kubectl node encryption-config")
 	add(cluster, "test/e2e TestPreparations", "kubectl ready", "kubectl archive keep-pki")
 
 	const kubelet = "it needs a kubelet, a container runtime or an API server"
 	add(kubelet, "test/e2e TestFaults", "kubectl node restore", "kubectl node resume")
 	add(kubelet, "test/e2e TestLayoutsStacked", "kubectl node plan", "kubectl node check", "kubectl node rollback", "kubectl node rejoin", "kubectl node rebuild",
-		"kubectl node invite", "kubectl node join")
+		"kubectl node join")
 	add(kubelet, "test/e2e TestTopologies", "kubectl node agent-pod leave")
-	add("it answers a workstation with the code of verify, node save and node receive", "plugins/etcdrestore/internal/cluster TestSnapshotOnNode", "kubectl node snapshot")
-	add("it only runs in a work pod", "pkg/run/nodevolume TestInterrupted", "kubectl node idle", "kubectl node volume")
+	add("it only runs in a work pod", "pkg/run/nodevolume TestInterrupted", "kubectl node idle")
+	add("it only waits for the end of its input", "test/e2e/link TestLink", "kubectl node hold", "kubectl node peer-port")
 	add("its work continues in another process, which systemd may start", "test/e2e TestSystemd", "kubectl node leave")
 	return all
 }

@@ -20,7 +20,7 @@ func TestMixedProcessors(t *testing.T) {
 		for i, build := range builds {
 			nodes.All = append(nodes.All, &fleettest.Node{Answer: func(args []string) (any, error) {
 				kept[i] = build
-				if m := regexp.MustCompile(`--name.(\w+)`).FindStringSubmatch(strings.Join(args, " ")); m != nil {
+				if m := regexp.MustCompile(`"Name":"(\w+)"`).FindStringSubmatch(strings.Join(args, " ")); m != nil {
 					kept[i] = m[1]
 				}
 				return `"` + kept[i] + `/program"`, nil

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
@@ -109,21 +108,12 @@ func (r *Choices) checkPlanned(sum string) error {
 		"give the snapshot for which the plan was made: --snapshot FILE")
 }
 
-// AsFile returns the size and the SHA-256 of a verified snapshot. It only reads a compressed one again.
-func AsFile(ctx context.Context, f *snapshot.File) (transport.File, error) {
-	info, err := os.Stat(f.Name())
-	if sum := f.FileSHA256(); err == nil && sum != "" && info.Mode().IsRegular() {
-		return transport.File{Path: f.Name(), Size: info.Size(), SHA256: sum}, nil
-	}
-	return transport.OpenFile(ctx, f.Name())
-}
-
 // ForUpload is like AsFile, but describes the decompressed copy of a compressed snapshot, so that no node has to
 // decompress it again.
 func ForUpload(ctx context.Context, f *snapshot.File) (transport.File, error) {
 	kept := wrapping.FindUnpacked(ctx, f.Name())
 	if kept == nil {
-		return AsFile(ctx, f)
+		return transport.AsFile(ctx, f)
 	}
 	defer kept.Release()
 
@@ -136,7 +126,7 @@ func ForUpload(ctx context.Context, f *snapshot.File) (transport.File, error) {
 	}
 
 	if sum == "" {
-		return AsFile(ctx, f)
+		return transport.AsFile(ctx, f)
 	}
 	return transport.File{Path: f.Name(), Size: kept.Info.Size(), SHA256: sum}, nil
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
+	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
 )
 
 // world simulates three nodes with journals in memory, to test the workstation with failures in any step.
@@ -335,7 +336,7 @@ func (n *node) Run(ctx context.Context, c transport.Command) error {
 	if err := n.reach(); err != nil {
 		return err
 	}
-	switch args := c.Args; strings.Join(args[:2], " ") {
+	switch args := fleettest.Words(c.Args); strings.Join(args[:2], " ") {
 	case "node receive":
 		n.w.change(func() { n.files++ })
 		return n.say(c, transport.Arrived{Path: "/uploads/" + args[5], Have: number(args[3]), Complete: true})
@@ -349,7 +350,11 @@ func (n *node) Run(ctx context.Context, c transport.Command) error {
 		}
 		return n.say(c, struct{}{})
 	case "node tell":
-		return n.tell(c, args[2], args[3])
+		var r nodeapi.TellRequest
+		if err := json.Unmarshal([]byte(args[2]), &r); err != nil {
+			return err
+		}
+		return n.tell(c, string(r.Signal), r.Run)
 	case "node follow":
 		return n.follow(ctx, c)
 	case "node runs":

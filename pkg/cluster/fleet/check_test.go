@@ -2,8 +2,8 @@ package fleet_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 
@@ -25,7 +25,7 @@ func TestCheckNodes(t *testing.T) {
 		return &fleettest.Node{Host: name, Answer: func(args []string) (any, error) {
 			f := fleettest.Facts(name, id)
 			f.Etcd.Revision = revision
-			if slices.Contains(args, "--hash-revision=90") {
+			if factsRequest(args).HashRevision == 90 {
 				f.Hashes = []proof.Hash{{Member: id, Revision: 90, Hash: 7}}
 			}
 			return f, nil
@@ -102,7 +102,7 @@ func TestRoundsHashesOnce(t *testing.T) {
 	node := func(name, id string) *fleettest.Node {
 		return &fleettest.Node{Host: name, Answer: func(args []string) (any, error) {
 			f := fleettest.Facts(name, id)
-			if slices.Contains(args, "--hash-revision=100") {
+			if factsRequest(args).HashRevision == 100 {
 				hashed++
 				f.Hashes = []proof.Hash{{Member: id, Revision: 100, Hash: uint32(min(hashed, 3))}} // they differ in the first round
 			}
@@ -126,9 +126,9 @@ func TestRoundsWithNodeDown(t *testing.T) {
 	up := &fleettest.Node{Host: "cp2", Answer: func(args []string) (any, error) {
 		f := fleettest.Facts("cp2", "a2")
 		switch {
-		case slices.Contains(args, "--hash-revision=100"):
+		case factsRequest(args).HashRevision == 100:
 			hashed, f.Hashes = hashed+1, []proof.Hash{{Member: "a2", Revision: 100}}
-		case slices.Contains(args, "--skip-nodes"):
+		case factsRequest(args).SkipNodes:
 			f.API.Nodes, f.API.NodesError = nil, "not asked"
 		default:
 			listed++
@@ -141,4 +141,10 @@ func TestRoundsWithNodeDown(t *testing.T) {
 			t.Fatalf("round %d: %d hashes, %d lists: %v, %+v", round, hashed, listed, err, report)
 		}
 	}
+}
+
+// factsRequest returns the input of the request "check".
+func factsRequest(args []string) (r nodeapi.FactsRequest) {
+	_ = json.Unmarshal([]byte(args[len(args)-1]), &r) // other requests have no such fields
+	return r
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
 )
 
-// listening is a node that answers like node peer-port without URLs.
+// listening is a node that answers like node peer-port.
 type listening struct {
 	fleettest.Node
 	listens atomic.Bool

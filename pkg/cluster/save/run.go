@@ -15,7 +15,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot/savefile"
 )
 
@@ -196,14 +195,4 @@ func (p *Plan) sendBase(ctx context.Context, f *fleet.Fleet, to transport.Node) 
 		return "", err
 	}
 	return f.Send(ctx, to, file)
-}
-
-// ReadStatus reads the status of a snapshot whose hash was already checked.
-func ReadStatus(ctx context.Context, file string) (*snapshot.Status, error) {
-	f, err := snapshot.OpenContext(ctx, file)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return f.ReadStatus(ctx, snapshot.StatusOptions{})
 }

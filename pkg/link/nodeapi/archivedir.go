@@ -2,7 +2,6 @@ package nodeapi
 
 import (
 	"context"
-	"encoding/json"
 	"io"
 
 	"github.com/etcd-restore/etcd-restore/pkg/backup/inventory"
@@ -30,11 +29,7 @@ type Directory struct {
 
 // Directory checks or prepares the directory of an archive.
 func (c Client) Directory(ctx context.Context, r DirectoryRequest) (Directory, error) {
-	text, err := json.Marshal(r)
-	if err != nil {
-		return Directory{}, err
-	}
-	return ask[Directory](ctx, c, request{args: command("directory").root(c.node), stdin: text, timeout: Timeout, repeat: replayOrRestart})
+	return ask[Directory](ctx, c, request{name: "directory", input: r, timeout: Timeout, repeat: replayOrRestart, piped: true, rooted: true})
 }
 
 // OpenBucket returns the bucket in a directory of a node, with the name url. The caller has to close it.

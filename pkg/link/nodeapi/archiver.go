@@ -10,7 +10,7 @@ type PKI struct {
 
 // PKI returns the certificate authorities with their keys, the static pods, and the files that these pods read.
 func (c Client) PKI(ctx context.Context) (PKI, error) {
-	return ask[PKI](ctx, c, request{args: command("pki"), timeout: Timeout})
+	return ask[PKI](ctx, c, request{name: "pki", timeout: Timeout})
 }
 
 // ArchiverRequest configures InstallArchiver.
@@ -22,12 +22,11 @@ type ArchiverRequest struct {
 
 // InstallArchiver copies the program to the directory from which the archivers run it, and returns its path.
 func (c Client) InstallArchiver(ctx context.Context, r ArchiverRequest) (string, error) {
-	args := command("archiver").when(r.Only, "only").flag("needs", r.Needs).flag("name", r.Name)
-	return ask[string](ctx, c, request{args: args, timeout: checkTimeout, repeat: replayOrRestart})
+	return ask[string](ctx, c, request{name: "install-archiver", input: r, timeout: checkTimeout, repeat: replayOrRestart})
 }
 
 // RemoveArchiver waits until the archiver has ended, and removes its files. It keeps the changes that are not in the
 // archive yet, and returns their size in bytes.
 func (c Client) RemoveArchiver(ctx context.Context) (int64, error) {
-	return ask[int64](ctx, c, request{args: command("archiver", "--remove"), timeout: checkTimeout, repeat: replayOrRestart})
+	return ask[int64](ctx, c, request{name: "remove-archiver", timeout: checkTimeout, repeat: replayOrRestart})
 }

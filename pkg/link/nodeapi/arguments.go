@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 )
 
@@ -55,10 +56,10 @@ func (a arguments) settings(s settings.Settings) arguments {
 
 func (a arguments) json() arguments { return a.with("-o", "json") }
 
-// positional adds the arguments that are not flags. It comes last.
-func (a arguments) positional(values ...string) arguments {
-	if len(values) == 0 {
-		return a
+// root adds the flag with which a command in a confined helper pod finds any file of its node.
+func (a arguments) root(n transport.Node) arguments {
+	if pod, is := n.(interface{ Root() string }); is && pod.Root() != "/" {
+		return a.flag("rootfs", pod.Root())
 	}
-	return a.with("--").with(values...)
+	return a
 }

@@ -1,8 +1,11 @@
-// Package nodeapi is the protocol between a workstation and the nodes. Each method of [Client] is a request to a command
-// below "node", and each type with a method Job is a command that runs detached. The package also has the answers.
+// Package nodeapi is the protocol between a workstation and the nodes. Each method of [Client] is a request, and
+// each type with a method Job is a command that runs detached. The package also has the answers.
+//
+// A simple request has a name, and its input and answer are JSON. The command "node request" passes it to package
+// nodeserver. Streams, jobs, and the dry runs of jobs are commands of their own.
 //
 // A workstation copies its own program to the nodes, so both sides have the same version. TestRequests in
-// plugins/etcdrestore gives each request to the command that receives it.
+// plugins/etcdrestore gives each request to the code that receives it.
 //
 // bucket*.go gives a workstation access to an archive in a directory of a node. Objects cross the link as they are
 // stored, so the node needs no key.

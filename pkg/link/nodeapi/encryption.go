@@ -12,5 +12,5 @@ type EncryptionConfig struct {
 // EncryptionConfig returns the encryption configuration. The request is repeated by running it again, because a replay
 // would store the answer on the node.
 func (c Client) EncryptionConfig(ctx context.Context) (EncryptionConfig, error) {
-	return ask[EncryptionConfig](ctx, c, request{args: command("encryption-config"), timeout: Timeout, repeat: runAgain})
+	return ask[EncryptionConfig](ctx, c, request{name: "encryption-config", timeout: Timeout, repeat: runAgain})
 }

@@ -2,19 +2,18 @@ package nodeapi
 
 import (
 	"context"
-	"encoding/json"
 
 	"github.com/etcd-restore/etcd-restore/pkg/run/nodefix"
 )
 
-// FixRequest is the argument of node fix.
+// FixRequest names actions of the diagnosis.
 type FixRequest struct {
 	ClusterID string // hexadecimal; the node changes no members of another cluster
 	Tasks     []nodefix.Task
 	Apply     bool // carry out the only task; otherwise, preview all
 }
 
-// FixAnswer is the output of node fix.
+// FixAnswer is the answer to a FixRequest.
 type FixAnswer struct {
 	Previews []nodefix.Preview `json:"previews,omitempty"` // one for each task
 	Kept     string            `json:"kept,omitempty"`     // directory with copies of the changed files
@@ -22,9 +21,10 @@ type FixAnswer struct {
 
 // Fix previews actions of the diagnosis, or carries one out.
 func (c Client) Fix(ctx context.Context, r FixRequest) (FixAnswer, error) {
-	text, err := json.Marshal(r)
-	if err != nil {
-		return FixAnswer{}, err
-	}
-	return ask[FixAnswer](ctx, c, request{args: command("fix", string(text)), timeout: checkTimeout, repeat: replayIf(r.Apply)})
+	return ask[FixAnswer](ctx, c, request{name: "fix", input: r, timeout: checkTimeout, repeat: replayIf(r.Apply)})
+}
+
+// StopEtcd stops a member that does not serve, and its kubelet if it is a static pod.
+func (c Client) StopEtcd(ctx context.Context) error {
+	return c.do(ctx, request{name: "stop-etcd", timeout: workTimeout, repeat: replay})
 }

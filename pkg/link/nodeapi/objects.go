@@ -16,7 +16,7 @@ type KeysRequest struct {
 
 // Keys returns the keys that differ.
 func (c Client) Keys(ctx context.Context, r KeysRequest) (kubediff.Answer, error) {
-	packed, err := askSnapshot[[]byte](ctx, c, SnapshotKeys, r)
+	packed, err := askSnapshot[[]byte](ctx, c, "keys", r)
 	if err != nil {
 		return kubediff.Answer{}, err
 	}
@@ -32,10 +32,10 @@ type ObjectsRequest struct {
 
 // Objects returns how a restore of the snapshot would change the objects.
 func (c Client) Objects(ctx context.Context, r ObjectsRequest) (kubediff.RestoreSummary, error) {
-	return askSnapshot[kubediff.RestoreSummary](ctx, c, SnapshotObjects, r)
+	return askSnapshot[kubediff.RestoreSummary](ctx, c, "objects", r)
 }
 
 // NodesBefore returns the states of the Nodes in the data that the restore with an ID has replaced on the node.
 func (c Client) NodesBefore(ctx context.Context, run string) (contents.NodeStates, error) {
-	return askSnapshot[contents.NodeStates](ctx, c, SnapshotNodesBefore, run)
+	return askSnapshot[contents.NodeStates](ctx, c, "nodes-before", run)
 }

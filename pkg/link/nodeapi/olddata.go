@@ -17,8 +17,7 @@ type PruneRequest struct {
 
 // Prune lists or removes the files that finished runs have kept.
 func (c Client) Prune(ctx context.Context, r PruneRequest) (Pruned, error) {
-	args := command("prune").json().when(r.All, "all").when(r.Yes, "yes").positional(r.Runs...)
-	return ask[Pruned](ctx, c, request{args: args, timeout: workTimeout, repeat: replayIf(r.Yes)})
+	return ask[Pruned](ctx, c, request{name: "prune", input: r, timeout: workTimeout, repeat: replayIf(r.Yes)})
 }
 
 // Pruned lists the files that finished runs have kept.
@@ -35,9 +34,14 @@ type PruneItem struct {
 	Removed bool `json:"removed"`
 }
 
+// FixPathsRequest is the request of FixPaths.
+type FixPathsRequest struct {
+	Yes bool // make the changes, instead of only listing them
+}
+
 // FixPaths lists the changes that keep etcd at its restored data. With yes, it makes them.
 func (c Client) FixPaths(ctx context.Context, yes bool) (FixedPaths, error) {
-	return ask[FixedPaths](ctx, c, request{args: command("fix-paths").json().when(yes, "yes"), timeout: workTimeout, repeat: replayIf(yes)})
+	return ask[FixedPaths](ctx, c, request{name: "fix-paths", input: FixPathsRequest{yes}, timeout: workTimeout, repeat: replayIf(yes)})
 }
 
 // FixedPaths lists the changes that keep etcd at its restored data.

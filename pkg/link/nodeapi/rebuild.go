@@ -34,7 +34,7 @@ func (r Rebuild) Job(name string) transport.Job {
 // PlanRebuild returns the plan for the first machine, and pulls missing images. pki is a tar archive with the certificate
 // authorities. The machine does not store it.
 func (c Client) PlanRebuild(ctx context.Context, r Rebuild, pki []byte) (noderebuild.Plan, error) {
-	return ask[noderebuild.Plan](ctx, c, request{args: r.arguments().with("--pki", "-", "--dry-run").json(), stdin: pki, timeout: workTimeout})
+	return invoke[noderebuild.Plan](ctx, c, invocation{args: r.arguments().with("--pki", "-", "--dry-run").json(), stdin: pki, timeout: workTimeout})
 }
 
 // Invitation lets a new machine join a cluster as a control-plane node.
@@ -47,7 +47,7 @@ type Invitation struct {
 
 // Invite creates a token, and returns an encoded [Invitation]. It waits for an API server at the endpoint of the cluster.
 func (c Client) Invite(ctx context.Context) ([]byte, error) {
-	return c.send(ctx, request{args: command("invite"), timeout: checkTimeout})
+	return c.raw(ctx, request{name: "invite", timeout: checkTimeout})
 }
 
 // Join adds a new machine to a cluster.
@@ -70,5 +70,5 @@ func (j Join) Job(name string) transport.Job {
 
 // PlanJoin returns the plan for a machine. It refuses a machine that is not empty.
 func (c Client) PlanJoin(ctx context.Context, j Join) (noderebuild.Plan, error) {
-	return ask[noderebuild.Plan](ctx, c, request{args: j.flags(command("join")), timeout: workTimeout})
+	return invoke[noderebuild.Plan](ctx, c, invocation{args: j.flags(command("join")), timeout: workTimeout})
 }

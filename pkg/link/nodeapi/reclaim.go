@@ -1,9 +1,6 @@
 package nodeapi
 
-import (
-	"context"
-	"strconv"
-)
+import "context"
 
 // ReclaimStep is a step that frees space in the database of a running etcd.
 type ReclaimStep string
@@ -15,7 +12,7 @@ const (
 	Disarm     ReclaimStep = "disarm"     // the NOSPACE alarms of all members
 )
 
-// ReclaimRequest is the request of node reclaim.
+// ReclaimRequest names a step, and the cluster for it.
 type ReclaimRequest struct {
 	Step      ReclaimStep
 	ClusterID string // hexadecimal; the node refuses the step in another cluster
@@ -24,6 +21,5 @@ type ReclaimRequest struct {
 
 // Reclaim carries out a step on the node's etcd.
 func (c Client) Reclaim(ctx context.Context, r ReclaimRequest) error {
-	args := command("reclaim", string(r.Step), "--cluster-id="+r.ClusterID, "--revision="+strconv.FormatInt(r.Revision, 10))
-	return c.do(ctx, request{args: args, timeout: workTimeout, repeat: replay})
+	return c.do(ctx, request{name: "reclaim", input: r, timeout: workTimeout, repeat: replay})
 }

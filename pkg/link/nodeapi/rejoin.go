@@ -33,12 +33,12 @@ func (r Rejoin) Job(name string) transport.Job {
 
 // PlanRejoin returns the plan of a rejoin.
 func (c Client) PlanRejoin(ctx context.Context, r Rejoin) (noderejoin.Plan, error) {
-	return ask[noderejoin.Plan](ctx, c, request{args: r.arguments().with("--dry-run").json(), timeout: checkTimeout})
+	return invoke[noderejoin.Plan](ctx, c, invocation{args: r.arguments().with("--dry-run").json(), timeout: checkTimeout})
 }
 
 // ReachPeer lets the node connect to the peer URLs of another node. It refuses if the connection is blocked.
 func (c Client) ReachPeer(ctx context.Context, urls []string) error {
-	return c.do(ctx, request{args: command("peer-port").positional(urls...), timeout: Timeout})
+	return c.do(ctx, request{name: "reach-peer", input: urls, timeout: Timeout})
 }
 
 // ListenAsPeer calls probe while the node listens at its peer port, and returns when the port is free again. If the link

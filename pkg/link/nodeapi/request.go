@@ -15,13 +15,48 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 )
 
-// request is a command below "node".
+// request is a simple request, which package nodeserver answers.
 type request struct {
-	args    []string
+	name    string
+	input   any           // is sent as JSON; nil for none
+	timeout time.Duration // for each attempt
+	repeat  repetition
+
+	piped  bool // the input is large or secret, so it is sent on standard input; not with replay
+	rooted bool // the input names files that a confined helper pod has not mounted
+}
+
+// invocation is a command below "node".
+type invocation struct {
+	args    arguments
 	timeout time.Duration // for each attempt
 	repeat  repetition
 	stdin   []byte    // nil for none
 	stderr  io.Writer // for warnings; nil discards them
+}
+
+// name returns the name of the command, or of its request.
+func (i invocation) name() string {
+	if i.args[0] == "request" {
+		return i.args[1]
+	}
+	return i.args[0]
+}
+
+// invocation returns the command that takes a request to a node.
+func (r request) invocation(n transport.Node) (invocation, error) {
+	i := invocation{args: command("request", r.name), timeout: r.timeout, repeat: r.repeat}
+	text, err := json.Marshal(r.input)
+	if r.piped {
+		i.args = i.args.with("-")
+		i.stdin = text
+	} else if r.input != nil {
+		i.args = i.args.with(string(text))
+	}
+	if r.rooted {
+		i.args = i.args.root(n)
+	}
+	return i, err
 }
 
 // repetition is the way in which a request is safe to repeat after the link has dropped.
@@ -48,7 +83,7 @@ func replayIf(changes bool) repetition {
 }
 
 // send runs a command, and returns its output, also if the command fails.
-func (c Client) send(ctx context.Context, r request) (out []byte, err error) {
+func (c Client) send(ctx context.Context, r invocation) (out []byte, err error) {
 	command := transport.Command{Args: commandLine(r.args), Stderr: r.stderr, Hints: hint.TargetOf(ctx)}
 	command.Hints.Node = c.node.Name()
 	if r.repeat == replay || r.repeat == replayOrRestart {
@@ -56,7 +91,7 @@ func (c Client) send(ctx context.Context, r request) (out []byte, err error) {
 		command.Once.Outlives = r.repeat == replay
 	}
 
-	err = c.repeat(ctx, r.args[0], r.timeout, func(ctx context.Context) (err error) {
+	err = c.repeat(ctx, r.name(), r.timeout, func(ctx context.Context) (err error) {
 		if r.stdin != nil {
 			command.Stdin = bytes.NewReader(r.stdin)
 		}
@@ -93,20 +128,38 @@ func (c Client) repeat(ctx context.Context, name string, timeout time.Duration, 
 	})
 }
 
-// do runs a command whose output does not matter.
+// do sends a request without an answer.
 func (c Client) do(ctx context.Context, r request) error {
-	_, err := c.send(ctx, r)
+	_, err := c.raw(ctx, r)
 	return err
 }
 
-// ask runs a command, and decodes the JSON that it prints. A command that fails may have printed an answer, too.
+// raw sends a request, and returns its answer without decoding it.
+func (c Client) raw(ctx context.Context, r request) ([]byte, error) {
+	i, err := r.invocation(c.node)
+	if err != nil {
+		return nil, err
+	}
+	return c.send(ctx, i)
+}
+
+// ask sends a request, and returns its answer.
 func ask[T any](ctx context.Context, c Client, r request) (answer T, err error) {
+	i, err := r.invocation(c.node)
+	if err != nil {
+		return answer, err
+	}
+	return invoke[T](ctx, c, i)
+}
+
+// invoke runs a command, and decodes the JSON that it prints. A command that fails may have printed an answer, too.
+func invoke[T any](ctx context.Context, c Client, r invocation) (answer T, err error) {
 	out, err := c.send(ctx, r)
 	if err != nil && !errors.As(err, new(*transport.ExitError)) {
 		return answer, err
 	}
 	if invalid := json.Unmarshal(out, &answer); invalid != nil && err == nil {
-		err = fmt.Errorf("%s: answer to node %s: %w", c.node.Name(), r.args[0], invalid)
+		err = fmt.Errorf("%s: answer to node %s: %w", c.node.Name(), r.name(), invalid)
 	}
 	return answer, err
 }

@@ -33,7 +33,7 @@ func (c Client) Plan(ctx context.Context, r PlanRequest) (noderestore.Plan, erro
 		}
 		args = args.flag("excerpt", string(text))
 	}
-	return ask[noderestore.Plan](ctx, c, request{args: args.json(), stdin: r.Text, timeout: checkTimeout})
+	return invoke[noderestore.Plan](ctx, c, invocation{args: args.json(), stdin: r.Text, timeout: checkTimeout})
 }
 
 // snapshot adds the path of the snapshot of a restore, or the flag for a node without it.
@@ -41,14 +41,21 @@ func (a arguments) snapshot(path string) arguments {
 	return a.flag("snapshot", path).when(path == "", "without-snapshot")
 }
 
+// TellRequest is the request of Tell.
+type TellRequest struct {
+	Run    string // name or decision ID; "": the unfinished run
+	Signal journal.Signal
+}
+
 // Tell sends a signal to a restore.
 func (c Client) Tell(ctx context.Context, run string, signal journal.Signal) error {
-	return c.do(ctx, request{args: command("tell", string(signal), run).json(), timeout: Timeout / 2})
+	return c.do(ctx, request{name: "tell", input: TellRequest{run, signal}, timeout: Timeout / 2})
 }
 
 // Abandon ends a run that is stuck after its commit point. The run cannot be resumed afterwards.
 func (c Client) Abandon(ctx context.Context, run string) error {
-	return c.do(ctx, request{args: command("rollback", run, "--abandon"), timeout: checkTimeout, repeat: replay})
+	_, err := c.send(ctx, invocation{args: command("rollback", run, "--abandon"), timeout: checkTimeout, repeat: replay})
+	return err
 }
 
 // Restore carries out the plan of a restore. Starting it again resumes the run.

@@ -16,12 +16,15 @@ type RunList struct {
 
 // Runs returns the runs of the node.
 func (c Client) Runs(ctx context.Context) (RunList, error) {
-	return ask[RunList](ctx, c, request{args: command("runs").json(), timeout: Timeout})
+	return ask[RunList](ctx, c, request{name: "runs", timeout: Timeout})
 }
+
+// JournalRequest has the name or the decision ID of a run.
+type JournalRequest struct{ Run string }
 
 // Journal returns the journal of the run with a name or a decision ID.
 func (c Client) Journal(ctx context.Context, run string) (Journal, error) {
-	return ask[Journal](ctx, c, request{args: command("runs").json().positional(run), timeout: Timeout})
+	return ask[Journal](ctx, c, request{name: "journal", input: JournalRequest{run}, timeout: Timeout})
 }
 
 // Journal is a run with all its steps and events.

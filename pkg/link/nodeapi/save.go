@@ -31,7 +31,7 @@ func (c Client) Save(ctx context.Context, r SaveRequest, warnings io.Writer) (Sa
 		args = args.flag("snapshot", r.Path).root(c.node)
 	}
 
-	saved, err := ask[Saved](ctx, c, request{args: args, stderr: warnings, timeout: workTimeout, repeat: replayOrRestart})
+	saved, err := invoke[Saved](ctx, c, invocation{args: args, stderr: warnings, timeout: workTimeout, repeat: replayOrRestart})
 	if err != nil {
 		return saved, err
 	}
@@ -43,9 +43,12 @@ func (c Client) Save(ctx context.Context, r SaveRequest, warnings io.Writer) (Sa
 	return saved, nil
 }
 
+// DropRequest has the name in a SaveRequest.
+type DropRequest struct{ Name string }
+
 // Drop removes a snapshot that Save has made.
 func (c Client) Drop(ctx context.Context, name string) error {
-	return c.do(ctx, request{args: command("drop", name), timeout: Timeout})
+	return c.do(ctx, request{name: "drop", input: DropRequest{name}, timeout: Timeout})
 }
 
 // Sources of a snapshot.

@@ -2,7 +2,6 @@ package nodeapi
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io/fs"
 
@@ -13,36 +12,12 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 )
 
-// Actions of the command "node snapshot". Each reads its request from standard input, as JSON, and can be repeated.
-const (
-	SnapshotDescribe    = "describe"
-	SnapshotDecide      = "decide"
-	SnapshotKeys        = "keys"
-	SnapshotObjects     = "objects"
-	SnapshotNodesBefore = "nodes-before"
-	SnapshotHas         = "has"
-	SnapshotImport      = "import"
-	SnapshotExport      = "export"
-	SnapshotCompare     = "compare"
-)
-
 // FromFile is the source of a snapshot that is the copy of a file on a node.
 const FromFile = "file"
 
-// root adds the flag with which a command in a confined helper pod finds any file of its node.
-func (a arguments) root(n transport.Node) arguments {
-	if pod, is := n.(interface{ Root() string }); is && pod.Root() != "/" {
-		return a.flag("rootfs", pod.Root())
-	}
-	return a
-}
-
-func askSnapshot[T any](ctx context.Context, c Client, action string, input any) (answer T, err error) {
-	text, err := json.Marshal(input)
-	if err != nil {
-		return answer, err
-	}
-	return ask[T](ctx, c, request{args: command("snapshot", action).root(c.node), stdin: text, timeout: workTimeout})
+// askSnapshot sends a request about a snapshot on the node. All of them can be repeated.
+func askSnapshot[T any](ctx context.Context, c Client, name string, input any) (T, error) {
+	return ask[T](ctx, c, request{name: name, input: input, timeout: workTimeout, piped: true, rooted: true})
 }
 
 // DescribeRequest names a snapshot on the node.
@@ -65,7 +40,7 @@ type Description struct {
 
 // Describe verifies a snapshot on the node. The error is fs.ErrNotExist if there is no such file.
 func (c Client) Describe(ctx context.Context, r DescribeRequest) (Description, error) {
-	d, err := askSnapshot[Description](ctx, c, SnapshotDescribe, r)
+	d, err := askSnapshot[Description](ctx, c, "describe", r)
 	switch {
 	case err != nil && d.Missing:
 		err = fmt.Errorf("%w%.0w", err, fs.ErrNotExist)
@@ -98,7 +73,7 @@ type Decided struct {
 
 // Decide makes the decision for a snapshot on the node. It changes nothing.
 func (c Client) Decide(ctx context.Context, b noderestore.Basis) (Decided, error) {
-	d, err := askSnapshot[Decided](ctx, c, SnapshotDecide, DecideRequest{b, wrapping.AssumedSums(ctx, b.Snapshot)})
+	d, err := askSnapshot[Decided](ctx, c, "decide", DecideRequest{b, wrapping.AssumedSums(ctx, b.Snapshot)})
 	if err != nil && d.NoDowngrade {
 		err = fmt.Errorf("%w%.0w", err, downgrade.ErrRefused)
 	}
@@ -107,7 +82,7 @@ func (c Client) Decide(ctx context.Context, b noderestore.Basis) (Decided, error
 
 // Has reports whether the node's uploads have a file with this SHA-256. It does not read the file.
 func (c Client) Has(ctx context.Context, sum string) (bool, error) {
-	return askSnapshot[bool](ctx, c, SnapshotHas, sum)
+	return askSnapshot[bool](ctx, c, "has", sum)
 }
 
 // ImportRequest names a file of the node.
@@ -118,7 +93,7 @@ type ImportRequest struct {
 
 // Import copies a file of the node into its store of uploads, and returns the copy.
 func (c Client) Import(ctx context.Context, f transport.File) (transport.File, error) {
-	return askSnapshot[transport.File](ctx, c, SnapshotImport, ImportRequest{f, wrapping.AssumedSums(ctx, f.Path)})
+	return askSnapshot[transport.File](ctx, c, "import", ImportRequest{f, wrapping.AssumedSums(ctx, f.Path)})
 }
 
 // ExportRequest names a snapshot that Save has made, and a new file on the same node.
@@ -138,7 +113,7 @@ type Exported struct {
 
 // Export copies the snapshot to the file.
 func (c Client) Export(ctx context.Context, r ExportRequest) (Exported, error) {
-	return askSnapshot[Exported](ctx, c, SnapshotExport, r)
+	return askSnapshot[Exported](ctx, c, "export", r)
 }
 
 // CompareRequest has the checksums of an earlier download, and the name of a snapshot that Save has made.
@@ -149,5 +124,5 @@ type CompareRequest struct {
 
 // Compare returns the blocks of the snapshot that differ from the download.
 func (c Client) Compare(ctx context.Context, r CompareRequest) (transport.BlockChanges, error) {
-	return askSnapshot[transport.BlockChanges](ctx, c, SnapshotCompare, r)
+	return askSnapshot[transport.BlockChanges](ctx, c, "compare", r)
 }

@@ -2,7 +2,6 @@ package nodeapi
 
 import (
 	"context"
-	"strconv"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
@@ -12,7 +11,10 @@ import (
 // ErrNoNode is returned on a machine that is not a kubeadm control-plane node.
 var ErrNoNode = reason.New(reason.NotControlPlane, "not a kubeadm control-plane node")
 
-// Status contains the fields of the answer of node status that a workstation uses.
+// StatusRequest is the request of StatusTrying.
+type StatusRequest struct{ TryEtcd []string }
+
+// Status is the report of a node, with its unfinished runs.
 type Status struct {
 	topology.Report
 	Runs struct {
@@ -26,11 +28,7 @@ func (c Client) Status(ctx context.Context) (Status, error) { return c.StatusTry
 
 // StatusTrying is like Status. The node also tests some URLs of etcd as its API server would use them.
 func (c Client) StatusTrying(ctx context.Context, urls []string) (Status, error) {
-	args := command("status").json()
-	for _, url := range urls {
-		args = args.flag("try-etcd", url)
-	}
-	return ask[Status](ctx, c, request{args: args, timeout: checkTimeout})
+	return ask[Status](ctx, c, request{name: "status", input: StatusRequest{urls}, timeout: checkTimeout})
 }
 
 // Role contains the parts of a control plane that a node runs.
@@ -38,12 +36,12 @@ type Role struct{ Etcd, APIServer bool }
 
 // Role returns the role of the node. It is faster than Status.
 func (c Client) Role(ctx context.Context) (Role, error) {
-	return ask[Role](ctx, c, request{args: command("role"), timeout: Timeout})
+	return ask[Role](ctx, c, request{name: "role", timeout: Timeout})
 }
 
 // Machine returns a text that identifies the running machine.
 func (c Client) Machine(ctx context.Context) (string, error) {
-	out, err := c.send(ctx, request{args: command("role", "--machine"), timeout: Timeout})
+	out, err := c.raw(ctx, request{name: "machine", timeout: Timeout})
 	return string(out), err
 }
 
@@ -57,18 +55,5 @@ type FactsRequest struct {
 
 // Facts returns the facts for the checks of a control plane.
 func (c Client) Facts(ctx context.Context, r FactsRequest) (proof.Facts, error) {
-	args := command("check", "--facts").json()
-	if r.HashRevision > 0 {
-		args = args.flag("hash-revision", strconv.FormatInt(r.HashRevision, 10))
-	}
-	if r.SkipNodes {
-		args = append(args, "--skip-nodes")
-	}
-	if r.TryPod {
-		args = append(args, "--try-pod")
-	}
-	if r.Run != "" {
-		args = args.positional(r.Run)
-	}
-	return ask[proof.Facts](ctx, c, request{args: args, timeout: checkTimeout})
+	return ask[proof.Facts](ctx, c, request{name: "check", input: r, timeout: checkTimeout})
 }

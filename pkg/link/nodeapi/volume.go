@@ -2,7 +2,6 @@ package nodeapi
 
 import (
 	"context"
-	"encoding/json"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
@@ -46,19 +45,12 @@ type VolumeRequest struct {
 
 // ChangeVolume lets a work pod carry out an action.
 func (c Client) ChangeVolume(ctx context.Context, r VolumeRequest) error {
-	change := r.request(workTimeout)
-	change.repeat = replayOrRestart
-	return c.do(ctx, change)
-}
-
-func (r VolumeRequest) request(timeout time.Duration) request {
-	text, _ := json.Marshal(r) // it has no value that JSON lacks
-	return request{args: command("volume"), stdin: text, timeout: timeout}
+	return c.do(ctx, request{name: "volume", input: r, timeout: workTimeout, repeat: replayOrRestart, piped: true})
 }
 
 // ReportRejoin returns the facts for the rules of a rejoin. The request has the action Report.
 func (c Client) ReportRejoin(ctx context.Context, r VolumeRequest) (safety.Rejoin, error) {
-	return ask[safety.Rejoin](ctx, c, r.request(checkTimeout))
+	return ask[safety.Rejoin](ctx, c, request{name: "volume", input: r, timeout: checkTimeout, piped: true})
 }
 
 // Volume describes the claim of a member.
@@ -69,5 +61,6 @@ type Volume struct {
 
 // Volume returns the description of the claim. rootHash is the hash of root's password in a snapshot, or "".
 func (c Client) Volume(ctx context.Context, rootHash string) (Volume, error) {
-	return ask[Volume](ctx, c, VolumeRequest{Action: Describe, RootHash: rootHash}.request(checkTimeout))
+	r := VolumeRequest{Action: Describe, RootHash: rootHash}
+	return ask[Volume](ctx, c, request{name: "volume", input: r, timeout: checkTimeout, piped: true})
 }

@@ -41,7 +41,7 @@ func (n *Node) checkRoot(ctx context.Context) error {
 
 	program := n.opts.Program.Path()
 	out := transport.NewOutcome(n.Name(), io.Discard)
-	harmless := transport.Command{Args: []string{"node", "role", "--machine"}}
+	harmless := transport.Command{Args: []string{"node", "request", "machine"}}
 	code, err := n.cluster.container(n.name).Agent(ctx, program, harmless, out)
 	if err := n.cluster.notRun(ctx, program, code, err); err != nil {
 		return fmt.Errorf("%s: %w", n.Name(), err)

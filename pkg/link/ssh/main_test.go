@@ -21,7 +21,7 @@ import (
 // TestMain also runs as the program on the node.
 func TestMain(m *testing.M) {
 	switch {
-	case slices.Equal(os.Args[1:], []string{"version"}), slices.Contains(os.Args, "--other-programs"):
+	case slices.Equal(os.Args[1:], []string{"version"}), slices.Contains(os.Args, "sweep-other-programs"):
 		os.Exit(0)
 	case slices.Equal(os.Args[1:], []string{transport.AgentVerb}):
 		os.Exit(runAgent(os.Stdin, os.Stdout))

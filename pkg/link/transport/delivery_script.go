@@ -65,7 +65,7 @@ receive() {
 finish() {
   for base in @PROGRAMS @SPARE; do for other in "$base"/*; do
     if [ -e "$other" ] && [ "$other" != "$base/$digest" ]; then
-      "$1" node sweep --other-programs >/dev/null 2>&1 </dev/null || true; break 2;
+      "$1" node request sweep-other-programs >/dev/null 2>&1 </dev/null || true; break 2;
     fi;
   done; done;
   say there "$1"; exit 0;

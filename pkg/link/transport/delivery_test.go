@@ -114,10 +114,10 @@ func testDrops(m *machine, usual string) {
 	m.require(cutAfter(m.once()/3), usual, m.once())
 	m.requireFiles(usual)
 	m.write(transport.Uploads+"/secrets.db", nil)
-	m.must(usual, "node", "sweep", "--keep-program")
+	m.must(usual, "node", "request", "sweep", `{"KeepProgram":true}`)
 	m.requireFiles(usual)
 	m.require(nil, usual, noCopy)
-	m.must(usual, "node", "sweep")
+	m.must(usual, "node", "request", "sweep")
 	m.requireFiles()
 }
 
@@ -208,7 +208,7 @@ func testNoExec(m *machine, usual string) {
 	m.write(installed, []byte("#!/bin/sh\n"))
 	m.require(nil, spare, m.once())
 	m.must(spare, "node", "leave", "--name", "job", "--", "version")
-	m.must(spare, "node", "sweep", "--keep-program")
+	m.must(spare, "node", "request", "sweep", `{"KeepProgram":true}`)
 	m.must("cp", spare, installed)
 	for _, path := range []string{installed, "/usr/local"} {
 		kit.Must(m.t, os.Chmod(m.root+path, 0o775))
@@ -218,7 +218,7 @@ func testNoExec(m *machine, usual string) {
 		kit.Must(m.t, os.Chown(m.root+path, 0, 0))
 	}
 	m.require(nil, installed, noCopy)
-	m.must(installed, "node", "sweep")
+	m.must(installed, "node", "request", "sweep")
 	m.requireFiles(installed)
 }
 
@@ -233,7 +233,7 @@ func testSickDisk(m *machine, usual string) {
 	name := "/etcd-restore-bin" + strings.TrimPrefix(usual, transport.Programs)
 	m.mounts = readOnly + "mount -n -o remount,bind,noexec /run; chmod 1777 /dev/shm;"
 	m.require(nil, "/dev/shm"+name, m.once())
-	m.must("/dev/shm"+name, "node", "sweep")
+	m.must("/dev/shm"+name, "node", "request", "sweep")
 	m.requireFiles()
 	m.mounts = full + hidden
 	m.require(nil, "/opt"+name, 2*m.once())
@@ -256,7 +256,7 @@ func testSpareSnapshot(m *machine, usual string) {
 	const lent = "/dev/shm/etcd-restore-spare/uploads/lent-a.db"
 	m.must(usual, "node", "save", "--lend", "a", "--snapshot", "/opt/s.db")
 	m.must(usual, "node", "send", lent)
-	m.must(usual, "node", "drop", "a")
+	m.must(usual, "node", "request", "drop", `{"Name":"a"}`)
 	m.requireFiles(usual, "/opt/s.db")
 }
 

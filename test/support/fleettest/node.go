@@ -17,9 +17,15 @@ import (
 // Node is a transport.Node with fixed answers.
 type Node struct {
 	Host string
-	// Answer returns the output of a command: a string as it is, anything else as JSON.
+	// Answer returns the output for the Words of a command: a string as it is, anything else as JSON.
 	Answer func(args []string) (any, error)
 	Jobs   []transport.Job // that were started
+}
+
+// Words returns the arguments of a command without the word "request", so that the second one is the name of the command or
+// of the request.
+func Words(args []string) []string {
+	return slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return arg == "request" })
 }
 
 // Name implements transport.Node.
@@ -36,7 +42,7 @@ func (n *Node) Leave(_ context.Context, j transport.Job) error {
 
 // Run implements transport.Node.
 func (n *Node) Run(_ context.Context, c transport.Command) error {
-	answer, err := n.Answer(c.Args)
+	answer, err := n.Answer(Words(c.Args))
 	if transport.IsDrop(err) && !slices.Contains(c.Args, "follow") { // so that tests do not wait for the end of an outage
 		return transport.Lasting(err)
 	}

@@ -26,7 +26,7 @@ import (
 type Rooted struct {
 	transport.Node
 	Root, state string
-	Before      func(args []string) // called before each command; may be nil
+	Before      func(args []string) // called with the Words of each command; may be nil
 
 	Amend func(*topology.Report) // sets the facts that a directory cannot have, such as a kubelet; may be nil
 
@@ -35,8 +35,9 @@ type Rooted struct {
 
 // Run implements transport.Node.
 func (r *Rooted) Run(ctx context.Context, c transport.Command) error {
+	words := Words(c.Args)
 	if r.Before != nil {
-		r.Before(c.Args)
+		r.Before(words)
 	}
 
 	c.Args = slices.Insert(slices.Clone(c.Args), 2, "--rootfs", r.Root, "--state-dir", r.state)
@@ -48,13 +49,13 @@ func (r *Rooted) Run(ctx context.Context, c transport.Command) error {
 		c.Stdout = io.MultiWriter(c.Stdout, counter{r.Bytes})
 	}
 
-	if c.Args[1] == "status" {
+	if words[1] == "status" {
 		return r.runStatus(ctx, c)
 	}
 	return r.Node.Run(ctx, c)
 }
 
-// runStatus runs "node status", and sets the privileges in its report, so that they do not depend on the user of the test.
+// runStatus sends the request "status", and sets the privileges in its report, so that they do not depend on the user of the test.
 // That user owns all files of the node, and so sees what root sees on a real one.
 func (r *Rooted) runStatus(ctx context.Context, c transport.Command) error {
 	var answer bytes.Buffer

@@ -19,22 +19,22 @@ type Cases map[string]Case
 func OnHosts() Cases {
 	type r = map[string]string
 	return Cases{
-		"status":              {"status", r{"Status": "status", "Machine": "role --machine", "Facts": "check --facts.*"}},
-		"save":                {"save", r{"Save": "save .*", "Drop": "drop", "Compare": "snapshot compare", "Hold": "sweep --hold"}},
-		"save on a node":      {"save", r{"Export": "snapshot export"}},
-		"plan":                {"plan", r{"Plan": "plan .*", "Has": "snapshot has"}},
+		"status":              {"status", r{"Status": "status", "Machine": "machine", "Facts": "check.*"}},
+		"save":                {"save", r{"Save": "save .*", "Drop": "drop", "Compare": "compare", "Hold": "hold"}},
+		"save on a node":      {"save", r{"Export": "export"}},
+		"plan":                {"plan", r{"Plan": "plan .*", "Has": "has"}},
 		"ready":               {"ready", r{"Role": "role"}},
-		"restore":             {"restore", r{"Start": "leave .*", "Follow": "follow.*", "Tell": "tell go", "SweepExceptProgram": "sweep --keep-program"}},
-		"restore from a node": {"restore", r{"Describe": "snapshot describe", "Decide": "snapshot decide", "Import": "snapshot import"}},
+		"restore":             {"restore", r{"Start": "leave .*", "Follow": "follow.*", "Tell": "tell go", "SweepExceptProgram": "sweep KeepProgram"}},
+		"restore from a node": {"restore", r{"Describe": "describe", "Decide": "decide", "Import": "import"}},
 		"check":               {"check", nil},
-		"report":              {"report", r{"Runs": "runs", "Journal": "runs --"}},
+		"report":              {"report", r{"Runs": "runs", "Journal": "journal"}},
 		"resume":              {"resume", nil},
 		"rollback":            {"rollback", nil},
-		"rejoin":              {"rejoin", r{"PlanRejoin": "rejoin .*", "ListenAsPeer": "peer-port", "ReachPeer": "peer-port --"}},
-		"recover":             {"recover", r{"StopEtcd": "switch.*"}},
+		"rejoin":              {"rejoin", r{"PlanRejoin": "rejoin .*", "ListenAsPeer": "peer-port", "ReachPeer": "reach-peer"}},
+		"recover":             {"recover", r{"StopEtcd": "stop-etcd"}},
 		"fix-paths":           {"fix-paths", r{"FixPaths": "fix-paths.*"}},
-		"prune":               {"prune", r{"Prune": "prune --yes.*"}},
-		"cleanup":             {"cleanup", r{"CheckSweep": "sweep --check", "SweepAgents": "agent-pod sweep", "Sweep": "sweep"}},
+		"prune":               {"prune", r{"Prune": "prune .*Yes"}},
+		"cleanup":             {"cleanup", r{"CheckSweep": "check-sweep", "SweepAgents": "sweep-agents", "Sweep": "sweep"}},
 	}
 }
 
@@ -44,12 +44,12 @@ func InKubernetes() Cases {
 	return Cases{
 		"restore in a StatefulSet": {"restore", r{"Volume": "volume describe", "ChangeVolume": "volume place"}},
 		"rejoin in a StatefulSet":  {"rejoin", r{"ReportRejoin": "volume report"}},
-		"restore":                  {"restore", r{"Start": "agent-pod leave .*", "Objects": "snapshot objects.*"}},
+		"restore":                  {"restore", r{"Start": "agent-pod leave .*", "Objects": "objects.*"}},
 		"cleanup":                  {"cleanup", r{"Sweep": "sweep"}},
-		"archive install":          {"archive install", r{"InstallArchiver": "archiver.*"}},
+		"archive install":          {"archive install", r{"InstallArchiver": "install-archiver.*"}},
 		"archive keep-pki":         {"archive keep-pki", r{"PKI": "pki"}},
 		"archive status":           {"archive status", nil},
-		"archive remove":           {"archive remove", r{"RemoveArchiver": "archiver --remove"}},
+		"archive remove":           {"archive remove", r{"RemoveArchiver": "remove-archiver"}},
 		"rebuild":                  {"rebuild", r{"PlanRebuild": "rebuild .*", "PlanJoin": "join.*"}},
 	}
 }

@@ -4,6 +4,7 @@ package linktest
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net"
 	"slices"
@@ -68,19 +69,38 @@ func (l *Link) admit(conn *net.TCPConn) bool {
 	return time.Now().After(l.until)
 }
 
-// requestName returns the command in the first line of a request with its action and flags, without any values.
+// requestName returns the request or the command in the first line of the agent's input, with its action and flags.
 func requestName(line string) string {
 	var request struct{ Args []string }
 	_ = json.NewDecoder(strings.NewReader(line)).Decode(&request) // a canceled request has no name
 	var words []string
 	for i, arg := range request.Args {
-		isAction := i == 2 && slices.Contains([]string{"agent-pod", "snapshot", "tell"}, request.Args[1])
-		if flag, _, _ := strings.Cut(arg, "="); i == 1 || isAction || strings.HasPrefix(flag, "--") {
+		flag, _, _ := strings.Cut(arg, "=")
+		switch {
+		case i == 1 && arg == "request":
+		case i == 1, i == 2 && slices.Contains([]string{"agent-pod", "request"}, request.Args[1]), strings.HasPrefix(flag, "--"):
 			words = append(words, flag)
+		case i == 3 && request.Args[1] == "request":
+			words = append(words, choices(arg)...)
 		}
 		if arg == "--" {
 			break
 		}
 	}
 	return strings.Join(words, " ")
+}
+
+// choices returns the signal in the input of a request, and the names of the booleans and numbers that are set.
+func choices(input string) (words []string) {
+	var fields map[string]any
+	_ = json.Unmarshal([]byte(input), &fields) // other inputs have no choices
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		number, _ := fields[name].(float64)
+		if name == "Signal" {
+			words = append(words, fmt.Sprint(fields[name]))
+		} else if fields[name] == true || number != 0 {
+			words = append(words, name)
+		}
+	}
+	return words
 }

@@ -62,7 +62,7 @@ func (c SettingFlags) durations(s *settings.Settings) []durationFlag {
 		{NodeResumeFlags, "sync-timeout", &s.Sync, positive, "how long a rejoin waits until etcd has copied all data"},
 
 		{RestoreFlags, "hold", &s.Hold, time.Minute, "how long a prepared node waits for the start of the restore before it rolls back"},
-		{NodeRestoreFlags, "hold", &s.Hold, 0, "how long to wait for node tell after the preparation, before rolling back"},
+		{NodeRestoreFlags, "hold", &s.Hold, 0, "how long to wait for the signal to continue after the preparation, before rolling back"},
 	}
 	return slices.DeleteFunc(all, func(f durationFlag) bool { return f.on&c == 0 })
 }

@@ -61,7 +61,7 @@ func TestCleanupChecksFirst(t *testing.T) {
 			nodes := &fleet.Nodes{}
 			for _, answer := range tc.answers {
 				nodes.All = append(nodes.All, &fleettest.Node{Host: "cp", Answer: func(args []string) (any, error) {
-					if answer == nil && args[1] == "sweep" && !slices.Contains(args, "--check") {
+					if answer == nil && args[1] == "sweep" {
 						swept.Add(1)
 					}
 					return struct{}{}, answer

@@ -181,7 +181,7 @@ func withIndex(ctx context.Context, open func() (*snapshot.File, error), use fun
 		return err
 	}
 	defer f.Close()
-	index, _, err := cli.IndexOf(ctx, f, kubeobject.Options{})
+	index, _, err := kubeobject.IndexOf(ctx, f, kubeobject.Options{})
 	if err != nil {
 		return err
 	}

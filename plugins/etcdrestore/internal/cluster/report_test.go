@@ -78,12 +78,12 @@ func TestWhichReport(t *testing.T) {
 		var list nodeapi.RunList
 		for _, id := range []string{last, first} {
 			run := nodeapi.Run{RunPlan: &nodeapi.RunPlan{DecisionID: id}}
-			if slices.Contains(args, id) {
+			if strings.Contains(args[len(args)-1], id) {
 				return nodeapi.Journal{Run: run, Decision: &noderestore.Decision{ID: id}}, nil
 			}
 			list.Items = append(list.Items, run)
 		}
-		if slices.Contains(args, "unknown") {
+		if strings.Contains(args[len(args)-1], "unknown") {
 			return nil, &transport.ExitError{Node: "cp1", Code: 2, Message: "no such run", Next: "list them: node runs"}
 		}
 		return list, nil

@@ -136,7 +136,7 @@ func (o *SaveOptions) Run(ctx context.Context) error {
 	}
 
 	if o.Base != "" {
-		if _, err := save.ReadStatus(ctx, o.Base); err != nil {
+		if _, err := savefile.ReadStatus(ctx, o.Base); err != nil {
 			return fmt.Errorf("--base: %w", err)
 		}
 	}

@@ -98,7 +98,7 @@ func (w *realNode) command(ctx context.Context, out io.Writer, args []string) er
 }
 
 func (w *realNode) Run(ctx context.Context, c transport.Command) error {
-	switch c.Args[1] {
+	switch fleettest.Words(c.Args)[1] {
 	case "runs":
 		return w.command(ctx, c.Stdout, c.Args)
 	case "check":

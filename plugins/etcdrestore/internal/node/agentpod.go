@@ -9,12 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
-	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/link/agent"
-	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 )
 
@@ -41,7 +38,7 @@ func NewCmdNodeInstall(*NodeOptions) *cobra.Command {
 func NewCmdNodeAgentPod(n *NodeOptions) *cobra.Command {
 	cmd := &cobra.Command{Use: "agent-pod", Hidden: true, Short: "Manage jobs that run as static pods on this node"}
 	command.Group(cmd)
-	cmd.AddCommand(newCmdAgentLeave(n), newCmdAgentRun(n), newCmdAgentSweep(n))
+	cmd.AddCommand(newCmdAgentLeave(n), newCmdAgentRun(n))
 	return cmd
 }
 
@@ -55,7 +52,7 @@ func newCmdAgentLeave(n *NodeOptions) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return n.agents().Leave(cmd.Context(), name, text)
+			return n.Agents().Leave(cmd.Context(), name, text)
 		},
 	}
 
@@ -69,33 +66,11 @@ func newCmdAgentRun(n *NodeOptions) *cobra.Command {
 		Use: "run --name NAME -- ARG...", Args: cobra.MinimumNArgs(1),
 		Short: "Run a job, and remove its manifest at the end",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return n.agents().Run(cmd.Context(), name, args, func(ctx context.Context, log io.Writer) int {
+			return n.Agents().Run(cmd.Context(), name, args, func(ctx context.Context, log io.Writer) int {
 				return n.Execute(ctx, cli.Streams{In: strings.NewReader(""), Out: log, ErrOut: log}, args)
 			})
 		},
 	}
 	cmd.Flags().StringVar(&name, "name", "", "`NAME` of the job")
 	return cmd
-}
-
-func newCmdAgentSweep(n *NodeOptions) *cobra.Command {
-	return &cobra.Command{
-		Use: "sweep", Args: command.NoArgs,
-		Short: "Remove the manifests of finished jobs",
-		RunE: func(*cobra.Command, []string) error {
-			if err := (&NodeSweepOptions{NodeOptions: n}).refuseUnfinished(); err != nil {
-				return err
-			}
-			swept, err := n.agents().Sweep()
-			if err != nil {
-				return err
-			}
-			return n.Print(n.Streams.Out, results.AgentSweep{TypeMeta: cli.Kind("AgentSweep"), SweptAgents: nodeapi.SweptAgents{Jobs: notation.ListField(swept)}})
-		},
-	}
-}
-
-// agents returns the directories for static pods of jobs on this node.
-func (o *NodeOptions) agents() agent.PodDirs {
-	return agent.PodDirs{Manifests: o.Node().ManifestFolder(), Logs: o.logs()}
 }

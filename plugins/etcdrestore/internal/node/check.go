@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
@@ -41,7 +40,7 @@ Nothing is changed.
 		},
 	}
 
-	o.AddFlags(cmd.Flags())
+	o.WaitOptions.AddFlags(cmd.Flags())
 	return cmd
 }
 
@@ -49,33 +48,15 @@ Nothing is changed.
 type NodeCheckOptions struct {
 	*NodeOptions
 	cli.WaitOptions
-	Facts        bool
-	HashRevision int64
 
-	skipNodes bool
-	tryPod    bool
-	memory    *proof.HashMemory
-}
-
-// AddFlags adds the flags to fs.
-func (o *NodeCheckOptions) AddFlags(fs *pflag.FlagSet) {
-	o.WaitOptions.AddFlags(fs)
-	fs.BoolVar(&o.Facts, "facts", false, "print the facts about this node, for checks of all nodes")
-	fs.Int64Var(&o.HashRevision, "hash-revision", 0, "with --facts: hash this member at a `REVISION`")
-	fs.BoolVar(&o.skipNodes, "skip-nodes", false, "with --facts: do not list the Nodes")
-	fs.BoolVar(&o.tryPod, "try-pod", false, "with --facts: create a pod as a dry run")
-	for _, name := range []string{"facts", "hash-revision", "skip-nodes", "try-pod"} {
-		fs.Lookup(name).Hidden = true
-	}
+	memory *proof.HashMemory
 }
 
 // Validate reports invalid and conflicting flags.
 func (o *NodeCheckOptions) Validate() error {
 	switch {
-	case o.HashRevision != 0 && !o.Facts:
-		return errors.New("--hash-revision needs --facts")
-	case o.HashRevision < 0 || o.Wait < 0:
-		return errors.New("--hash-revision and --wait must not be negative")
+	case o.Wait < 0:
+		return errors.New("--wait must not be negative")
 	case o.RootFS != "":
 		return errors.New("--rootfs is only for inspecting a node: check must run on the node itself")
 	}
@@ -84,14 +65,6 @@ func (o *NodeCheckOptions) Validate() error {
 
 // Run runs the checks that are possible on this node.
 func (o *NodeCheckOptions) Run(ctx context.Context, run string) error {
-	if o.Facts {
-		facts, _, err := o.gather(ctx, run)
-		if err != nil {
-			return err
-		}
-		return o.Print(o.Streams.Out, results.NodeFacts{TypeMeta: cli.Kind("NodeFacts"), Facts: facts})
-	}
-
 	o.memory = &proof.HashMemory{}
 	report, err := o.Until(ctx, func(ctx context.Context) (*proof.Report, error) {
 		facts, status, err := o.gather(ctx, run)
@@ -114,7 +87,7 @@ func (o *NodeCheckOptions) Run(ctx context.Context, run string) error {
 
 // gather returns the facts for the checks, and the verdict of node status.
 func (o *NodeCheckOptions) gather(ctx context.Context, run string) (proof.Facts, proof.Result, error) {
-	seen, err := o.look(ctx)
+	seen, err := o.Look(ctx)
 	if err != nil {
 		return proof.Facts{}, proof.Result{}, err
 	}
@@ -125,9 +98,6 @@ func (o *NodeCheckOptions) gather(ctx context.Context, run string) (proof.Facts,
 		next = v.Next[0]
 	}
 
-	facts, err := proof.Gather(ctx, proof.Request{
-		Facts: seen, Node: o.Node(), Run: run, Kubeconfigs: o.kubeconfigs(),
-		HashRevision: o.HashRevision, Alone: !o.Facts, Memory: o.memory, SkipNodes: o.skipNodes, TryPod: o.tryPod,
-	})
+	facts, err := proof.Gather(ctx, proof.Request{Facts: seen, Node: o.Node(), Run: run, Kubeconfigs: o.kubeconfigs(), Alone: true, Memory: o.memory})
 	return facts, proof.StatusResult(v.State, v.Message, next), err
 }

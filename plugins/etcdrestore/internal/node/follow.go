@@ -64,7 +64,7 @@ func (o *NodeFollowOptions) Run(ctx context.Context, name string) error {
 	} else if err != nil {
 		return err
 	}
-	end, busy, err := journal.Follow(ctx, o.runsFolder(), run.Name, func(r journal.Record) error {
+	end, busy, err := journal.Follow(ctx, o.RunsFolder(), run.Name, func(r journal.Record) error {
 		return output.WriteJSON(o.Streams.Out, nodeapi.Line{Record: &r})
 	})
 	state := nodeapi.NewRun(end, busy)
@@ -74,7 +74,7 @@ func (o *NodeFollowOptions) Run(ctx context.Context, name string) error {
 // await waits for the start of the run.
 func (o *NodeFollowOptions) await(ctx context.Context, name string) (journal.Summary, error) {
 	for begun := time.Now(); ; {
-		run, err := o.find(name)
+		run, err := o.FindRun(name)
 		if !errors.Is(err, journal.ErrNoRun) || time.Since(begun) > o.Appear {
 			return run, err
 		}
@@ -94,18 +94,18 @@ func (o *NodeFollowOptions) absent(name string) error {
 	if o.Job == "" {
 		return nil
 	}
-	runs, err := agent.IsJobRunning(o.logs(), o.Job)
+	runs, err := agent.IsJobRunning(o.Logs(), o.Job)
 	if err != nil {
 		return err
 	}
-	if runs || o.agents().Placed(o.Job) {
+	if runs || o.Agents().Placed(o.Job) {
 		return nil
 	}
-	if _, err := o.find(name); !errors.Is(err, journal.ErrNoRun) {
+	if _, err := o.FindRun(name); !errors.Is(err, journal.ErrNoRun) {
 		return nil // it was created in the meantime
 	}
 
-	why, err := agent.LastWords(o.logs(), o.Job)
+	why, err := agent.LastWords(o.Logs(), o.Job)
 	if err != nil {
 		return err
 	}

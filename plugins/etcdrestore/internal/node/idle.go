@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 	"time"
@@ -10,13 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeserver"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 const idle = "idle"
-
-var errNoWorkPod = output.WithHint(fmt.Errorf("%w: it is not a work pod of a StatefulSet", ErrRole), "run the command on a workstation, with --statefulset")
 
 func inWorkPod() bool { return os.Getenv(node.VarPod) != "" }
 
@@ -33,7 +30,7 @@ func newCmdNodeIdle() *cobra.Command {
 		Args:   command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !inWorkPod() {
-				return errNoWorkPod
+				return nodeserver.ErrNoWorkPod
 			}
 			awaitIdle(cmd.Context())
 			return nil

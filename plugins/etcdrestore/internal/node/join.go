@@ -24,8 +24,8 @@ func NewCmdNodeJoin(n *NodeOptions) *cobra.Command {
 		Use:    "join [INVITATION]",
 		Hidden: true,
 		Short:  "Add this new machine as a control-plane node",
-		Long: `INVITATION is a file from node invite. Without it, the command only checks
-whether the machine could join.`,
+		Long: `INVITATION is a file with the answer to the request "invite". Without it, the
+command only checks whether the machine could join.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return nil

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
@@ -49,14 +48,9 @@ func (o *NodeLeaveOptions) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	left, err := agent.Host{Program: program, Folder: o.logs(), Env: os.Environ()}.Leave(ctx, o.Job)
+	left, err := agent.Host{Program: program, Folder: o.Logs(), Env: os.Environ()}.Leave(ctx, o.Job)
 	if err != nil {
 		return err
 	}
 	return json.NewEncoder(o.Streams.Out).Encode(left)
-}
-
-// logs returns the directory with the logs of jobs.
-func (o *NodeOptions) logs() string {
-	return filepath.Join(o.StateDir, filepath.Base(transport.Logs))
 }

@@ -10,9 +10,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeserver"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -68,31 +69,20 @@ API server.`,
 		NewCmdNodeRebuild(o),
 		NewCmdNodeFixPaths(o),
 		NewCmdNodePrune(o),
-		NewCmdNodeTell(o),
 		NewCmdNodeFollow(o),
 
 		// For workstations, through a transport:
-		NewCmdNodeRole(o),
-		NewCmdNodeSwitch(o),
-		NewCmdNodeReclaim(o),
-		newCmdNodeFix(o),
+		newCmdNodeRequest(o),
 		NewCmdNodePeerPort(o),
 		NewCmdNodeReceive(o),
 		NewCmdNodeSend(o),
 		NewCmdNodeLeave(o),
-		NewCmdNodeSweep(o),
+		newCmdNodeHold(o),
 		NewCmdNodeInstall(o),
 		NewCmdNodeAgentPod(o),
-		NewCmdNodeArchiver(o),
 		newCmdNodeDirectory(o),
-		NewCmdNodeDrop(o),
-		NewCmdNodePKI(o),
-		newCmdNodeEncryptionConfig(o),
-		NewCmdNodeInvite(o),
 		NewCmdNodeJoin(o),
-		newCmdNodeSnapshot(o),
 		newCmdNodeIdle(),
-		newCmdNodeVolume(o),
 	)
 	return cmd
 }
@@ -103,7 +93,7 @@ func (o *NodeOptions) readMember() error {
 	if err != nil {
 		return err
 	}
-	o.member = m
+	o.Member = m
 	output.Publish(o.Streams.ErrOut, m.Pod, m.Flag("name"), m.Data, m.WAL,
 		m.URLs("initial-advertise-peer-urls"), m.URLs("advertise-client-urls"))
 	return nil
@@ -122,31 +112,21 @@ func canBeNode(system string) error {
 // NodeOptions contains the flags of all commands below node.
 type NodeOptions struct {
 	*cli.Options
-	RootFS   string
-	StateDir string
+	nodeserver.Server
 
 	Streams cli.Streams
-
-	member *node.PodMember // nil outside a work pod
 }
 
 // NewNodeOptions returns the options for this machine.
 func NewNodeOptions(streams cli.Streams, opts *cli.Options) *NodeOptions {
-	return &NodeOptions{Options: opts, StateDir: node.DefaultRuns, Streams: streams}
+	publish := func(f *node.Facts) { output.Publish(streams.ErrOut, topology.NewReport(f, nil)) }
+	return &NodeOptions{Options: opts, Server: nodeserver.Server{StateDir: node.DefaultRuns, Seen: publish}, Streams: streams}
 }
 
 // AddFlags adds the flags to fs.
 func (o *NodeOptions) AddFlags(fs *pflag.FlagSet) {
 	command.DirectoryVar(fs, &o.RootFS, "rootfs", "`DIR` where the node's root file system is mounted, if not at /")
 	fs.StringVar(&o.StateDir, "state-dir", node.DefaultRuns, "`DIR` for the records of restores and rejoins")
-}
-
-// Node returns the node in the flags.
-func (o *NodeOptions) Node() kubeadm.Node { return kubeadm.Node{Root: o.RootFS} }
-
-// Config returns where to find the facts about the node.
-func (o *NodeOptions) Config() node.Config {
-	return node.Config{Root: o.Node(), Runs: o.StateDir, Member: o.member}
 }
 
 // kubeconfigs returns the kubeconfig in the flags, or nothing, which means kubeadm's.

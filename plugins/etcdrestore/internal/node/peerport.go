@@ -8,28 +8,24 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 )
 
 // NewCmdNodePeerPort returns the command "node peer-port", which workstations use before a rejoin.
 func NewCmdNodePeerPort(o *NodeOptions) *cobra.Command {
 	return &cobra.Command{
-		Use:    "peer-port [URL...]",
+		Use:    "peer-port",
 		Hidden: true,
-		Short:  "Try a connection between the peer ports of two nodes",
-		Long: `Connect to the peer URLs of another node. Without URLs, listen at the peer URLs
-of this node unless etcd does, print an empty line, and wait for the end of
-standard input.`,
-		RunE: func(cmd *cobra.Command, urls []string) error {
-			if len(urls) > 0 {
-				return noderejoin.Reach(cmd.Context(), urls)
-			}
-			return o.listenAsPeer(cmd.Context())
-		},
+		Short:  "Listen at the peer port of this node, so that other nodes can try it",
+		Long: `Listens at the peer URLs of this node unless etcd does, prints an empty line,
+and waits for the end of standard input.`,
+		Args: command.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return o.listenAsPeer(cmd.Context()) },
 	}
 }
 
 func (o *NodeOptions) listenAsPeer(ctx context.Context) error {
-	facts, err := o.look(ctx)
+	facts, err := o.Look(ctx)
 	if err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeserver"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
@@ -142,7 +143,7 @@ func (o *NodePlanOptions) Run(ctx context.Context) error {
 		return err
 	}
 
-	facts, err := o.look(ctx)
+	facts, err := o.Look(ctx)
 	if err != nil {
 		return err
 	}
@@ -166,7 +167,7 @@ func (o *NodePlanOptions) plan(ctx context.Context, facts *node.Facts, make make
 	reporter := o.Reporter(o.Streams)
 	defer reporter.Finish()
 	plan, makeErr := make(ctx, facts)
-	final := []error{context.Canceled, ErrRole, noderestore.ErrPlan, noderun.ErrChanged, downgrade.ErrRefused}
+	final := []error{context.Canceled, nodeserver.ErrRole, noderestore.ErrPlan, noderun.ErrChanged, downgrade.ErrRefused}
 	if slices.ContainsFunc(final, func(err error) bool { return errors.Is(makeErr, err) }) {
 		return nil, nil, makeErr // the checks would check another state
 	}

@@ -103,7 +103,7 @@ func (o *NodeRejoinOptions) Run(ctx context.Context) error {
 		return exitcode.Usage(err)
 	}
 
-	facts, err := o.look(ctx)
+	facts, err := o.Look(ctx)
 	if err != nil {
 		return err
 	}

@@ -110,7 +110,7 @@ func (o *NodeOptions) open(args []string) (*journal.Folder, *journal.Run, error)
 // toUndo returns the name of the newest restore if it has left old data on this host, and is not a rollback. Otherwise it
 // returns "".
 func (o *NodeOptions) toUndo() string {
-	summaries, _ := o.runs() // the caller has handled this error
+	summaries, _ := o.Runs() // the caller has handled this error
 	var runs []nodeapi.Run
 	for _, s := range summaries {
 		runs = append(runs, nodeapi.NewRun(s, false))

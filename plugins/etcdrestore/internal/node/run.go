@@ -116,7 +116,7 @@ func (o *NodeRunOptions) Run(ctx context.Context) error {
 		}
 	}
 
-	facts, err := o.look(ctx)
+	facts, err := o.Look(ctx)
 	if err != nil {
 		return err
 	}

@@ -1,21 +1,16 @@
 package node
 
 import (
-	"cmp"
-	"errors"
-	"fmt"
-	"io/fs"
+	"context"
 	"slices"
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // NewCmdNodeRuns returns the command "node runs".
@@ -30,18 +25,18 @@ func NewCmdNodeRuns(o *NodeOptions) *cobra.Command {
   sudo kubectl etcd-restore node runs 20261126T120000Z-4f2a9c`,
 		Args:              command.Between(0, 1, "one RUN"),
 		ValidArgsFunction: o.completeRuns,
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return o.listRuns()
 			}
-			return o.showRun(args[0])
+			return o.showRun(cmd.Context(), args[0])
 		},
 	}
 }
 
 // completeRuns completes the names of runs.
 func (o *NodeOptions) completeRuns(_ *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	runs, _ := journal.List(o.runsFolder())
+	runs, _ := journal.List(o.RunsFolder())
 	var names []cobra.Completion
 	for _, r := range slices.Backward(runs) {
 		names = append(names, r.Name)
@@ -52,48 +47,18 @@ func (o *NodeOptions) completeRuns(_ *cobra.Command, args []string, _ string) ([
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
-func (o *NodeOptions) runsFolder() string { return o.Node().Path(o.StateDir) }
-
-func cannotList(err error) error {
-	err = fmt.Errorf("cannot list the restores: %w", err)
-	if errors.Is(err, fs.ErrPermission) {
-		return output.WithHint(err, "run it as root")
-	}
-	return err
-}
-
-// runs returns the runs on this node, newest first.
-func (o *NodeOptions) runs() ([]journal.Summary, error) {
-	runs, err := journal.List(o.runsFolder())
-	if err != nil {
-		return nil, cannotList(err)
-	}
-	slices.SortStableFunc(runs, func(a, b journal.Summary) int {
-		return cmp.Or(notation.TimeOfRunID(b.Name).Compare(notation.TimeOfRunID(a.Name)), b.State.Begun.Compare(a.State.Begun))
-	})
-	return runs, nil
-}
-
 func (o *NodeOptions) listRuns() error {
-	runs, err := o.runs()
+	list, err := o.RunList()
 	if err != nil {
 		return err
 	}
-	busy := journal.Busy(o.runsFolder())
-	r := results.RunList{TypeMeta: cli.Kind("NodeRunList"), RunList: nodeapi.RunList{Path: o.runsFolder(), Items: []nodeapi.Run{}}}
-	for _, run := range runs {
-		r.Items = append(r.Items, nodeapi.NewRun(run, busy))
-	}
-	return o.Print(o.Streams.Out, r)
+	return o.Print(o.Streams.Out, results.RunList{TypeMeta: cli.Kind("NodeRunList"), RunList: list})
 }
 
-func (o *NodeOptions) showRun(name string) error {
-	run, err := o.find(name)
+func (o *NodeOptions) showRun(ctx context.Context, name string) error {
+	run, err := o.Journal(ctx, nodeapi.JournalRequest{Run: name})
 	if err != nil {
 		return err
 	}
-	if run.Err != nil {
-		return fmt.Errorf("run %s: %w", run.Name, run.Err)
-	}
-	return o.Print(o.Streams.Out, results.NewRunReport(nodeapi.NewJournal(run, journal.Busy(o.runsFolder()))))
+	return o.Print(o.Streams.Out, results.NewRunReport(run))
 }

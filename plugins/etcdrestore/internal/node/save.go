@@ -160,10 +160,10 @@ func (o *NodeSaveOptions) save(ctx context.Context) error {
 		return o.saveOldData(ctx)
 	}
 	if o.path != "" {
-		return o.asOnNode(o.savePath(ctx))
+		return o.AsOnNode(o.savePath(ctx))
 	}
 
-	facts, err := o.look(ctx)
+	facts, err := o.Look(ctx)
 	if err != nil {
 		return err
 	}
@@ -182,7 +182,7 @@ func (o *NodeSaveOptions) save(ctx context.Context) error {
 			err = fmt.Errorf("no member answers (%s), and a salvage is %w", facts.Live.Err.Error(), err) // with the hint of err
 		}
 		return err
-	case facts.Data.Running && o.member == nil:
+	case facts.Data.Running && o.Member == nil:
 		return o.refuseRunning(facts)
 	case facts.Data.Err != nil:
 		return output.WithHint(fmt.Errorf("no member answers (%w), and there is no data directory: %w", facts.Live.Err, facts.Data.Err),
@@ -270,7 +270,7 @@ func (o *NodeSaveOptions) salvage(ctx context.Context, f *node.Facts) error {
 		src.WALDir = f.Data.WAL.Local
 	}
 	err := o.salvageFrom(ctx, src, f.Data.Dir.Path)
-	if o.member != nil && errors.Is(err, datadir.ErrInUse) {
+	if o.Member != nil && errors.Is(err, datadir.ErrInUse) {
 		return o.salvageCopy(ctx, f.Data.Dir.Path)
 	}
 	return err
@@ -295,7 +295,7 @@ func (o *NodeSaveOptions) salvageCopy(ctx context.Context, path string) error {
 		return err
 	}
 	defer temp.Discard()
-	if err := nodevolume.Copy(o.member, temp.Path); err != nil {
+	if err := nodevolume.Copy(o.Member, temp.Path); err != nil {
 		return err
 	}
 	return o.salvageFrom(ctx, salvage.Source{Dir: temp.Path}, path)
@@ -353,7 +353,7 @@ func (o *NodeSaveOptions) explainSalvage(report *salvage.Report, err error) erro
 		}
 		return output.WithHint(err, "collect %s and salvage all of them: %s; without them, --tail include keeps everything in this member's WAL",
 			others, hint.SnapshotX("salvage", "DIR...").Flag("o", "FILE"))
-	case o.OldDataOf != "" && o.member != nil && report != nil && len(report.Needs) > 0:
+	case o.OldDataOf != "" && o.Member != nil && report != nil && len(report.Needs) > 0:
 		return output.WithHint(err, "the old data on this PVC is damaged: restore a backup instead")
 	case report != nil && slices.Contains(report.Needs, salvage.NeedBase):
 		return output.WithHint(err, "add --base SNAPSHOT; without one, --allow-data-loss keeps only the keys in the WAL")
@@ -400,8 +400,8 @@ func (o *NodeSaveOptions) sayWhy(f *node.Facts) {
 
 // saveOldData creates a snapshot of the data that a run has replaced.
 func (o *NodeSaveOptions) saveOldData(ctx context.Context) error {
-	if o.member != nil {
-		run, err := nodevolume.Open(o.member, o.OldDataOf)
+	if o.Member != nil {
+		run, err := nodevolume.Open(o.Member, o.OldDataOf)
 		if err != nil {
 			return err
 		}

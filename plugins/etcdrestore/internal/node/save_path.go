@@ -17,7 +17,7 @@ import (
 
 // savePath creates the snapshot from a data directory that the user has named, or copies a snapshot file.
 func (o *NodeSaveOptions) savePath(ctx context.Context) error {
-	from := o.locate(o.path)
+	from := o.Locate(o.path)
 	if info, err := os.Stat(from); err == nil && info.IsDir() {
 		return o.salvageFrom(ctx, salvage.Source{Dir: from}, o.path)
 	}

@@ -10,9 +10,9 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
-	"github.com/etcd-restore/etcd-restore/pkg/cluster/save"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/savefile"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 )
 
@@ -26,7 +26,7 @@ func (o *NodeSaveOptions) salvageToFile(ctx context.Context, cfg salvage.Config)
 	if err != nil {
 		return report, nil, err
 	}
-	status, err := save.ReadStatus(ctx, o.File)
+	status, err := savefile.ReadStatus(ctx, o.File)
 	if err != nil {
 		return nil, nil, fmt.Errorf("salvaged into %s, but %w: %w", o.File, cli.ErrReport, err)
 	}

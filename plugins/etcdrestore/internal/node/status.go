@@ -2,12 +2,9 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"net/url"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -16,11 +13,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
-	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeserver"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -29,8 +24,7 @@ import (
 
 // NewCmdNodeStatus returns the command "node status".
 func NewCmdNodeStatus(o *NodeOptions) *cobra.Command {
-	var tryEtcd []string
-	cmd := &cobra.Command{
+	return &cobra.Command{
 		Use:   "status",
 		Short: "Show the state of this node and the next steps",
 		Long: `Shows the manifests and containers, etcd's data and health, the kubelet,
@@ -47,58 +41,13 @@ unfinished or unknown.`,
   sudo kubectl etcd-restore node status -o json | jq -r .verdict.state`,
 		Args: command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return o.status(cmd.Context(), tryEtcd...)
+			facts, err := o.Diagnose(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return o.Print(o.Streams.Out, newNodeStatus(facts, o.Program))
 		},
 	}
-
-	cmd.Flags().StringArrayVar(&tryEtcd, "try-etcd", nil, "also test this `URL` with the certificates of the API server")
-	cmd.Flags().Lookup("try-etcd").Hidden = true
-	return cmd
-}
-
-func (o *NodeOptions) status(ctx context.Context, tryEtcd ...string) error {
-	facts, err := o.diagnose(ctx, tryEtcd...)
-	if err != nil {
-		return err
-	}
-	return o.Print(o.Streams.Out, newNodeStatus(facts, o.Program))
-}
-
-// look returns the facts about the node. It returns an error if there is neither Kubernetes nor etcd.
-func (o *NodeOptions) look(ctx context.Context) (*node.Facts, error) {
-	return o.lookAt(ctx, o.Config())
-}
-
-// diagnose is like look, but also checks the complete database of a stopped member.
-func (o *NodeOptions) diagnose(ctx context.Context, tryEtcd ...string) (*node.Facts, error) {
-	cfg := o.Config()
-	cfg.CheckData = true
-	cfg.TryEtcd = tryEtcd
-	return o.lookAt(ctx, cfg)
-}
-
-func (o *NodeOptions) lookAt(ctx context.Context, cfg node.Config) (*node.Facts, error) {
-	facts := node.Look(ctx, cfg)
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
-	if err := tooConfined(facts); err != nil {
-		return nil, err
-	}
-	if none(facts) {
-		return nil, output.WithHint(fmt.Errorf("%w: there is no %s, and no kubelet is configured", nodeapi.ErrNoNode, facts.Manifests.Path),
-			"run it on a control-plane node, or give --rootfs for the files of another one")
-	}
-	output.Publish(o.Streams.ErrOut, topology.NewReport(facts, nil))
-	return facts, nil
-}
-
-// none reports whether there are no traces of a control plane or of etcd: no manifests, no kubelet
-// configuration and no runs. All of them may be on a disk that is not mounted.
-func none(f *node.Facts) bool {
-	unconfigured := errors.Is(f.Manifests.Err, fs.ErrNotExist) && errors.Is(f.Kubelet.ConfigErr, fs.ErrNotExist)
-	hasTraces := len(f.Runs.Runs) > 0 || len(f.Unmounted) > 0
-	return f.Nothing() && unconfigured && !hasTraces
 }
 
 // Here describes the role of this machine in a cluster.
@@ -110,7 +59,7 @@ type Here struct {
 
 // Locate returns [nodeapi.ErrNoNode] on a machine without a control plane and without etcd.
 func Locate(ctx context.Context, o *NodeOptions) (Here, error) {
-	facts, err := o.diagnose(ctx)
+	facts, err := o.Diagnose(ctx)
 	if err != nil {
 		return Here{}, err
 	}
@@ -134,54 +83,14 @@ type runsStatus struct {
 
 // newNodeStatus returns the result for these facts. program is the name of this program for the user.
 func newNodeStatus(f *node.Facts, program string) nodeStatus {
+	status := nodeserver.NewStatus(f)
 	s := nodeStatus{
 		TypeMeta: cli.Kind("NodeStatus"),
-		Report:   topology.NewReport(f, noderestore.Seen(f)),
-		Runs:     runsStatus{Path: f.Runs.Path, Error: notation.ErrorField(f.Runs.Err), Total: len(f.Runs.Runs), Unfinished: []nodeapi.Run{}},
+		Report:   status.Report,
+		Runs:     runsStatus{Path: f.Runs.Path, Error: status.Runs.Error, Total: len(f.Runs.Runs), Unfinished: append([]nodeapi.Run{}, status.Runs.Unfinished...)},
 	}
-	for _, r := range f.Runs.Runs {
-		if r.Unfinished() != nil {
-			s.Runs.Unfinished = append(s.Runs.Unfinished, nodeapi.NewRun(r, f.Runs.Busy))
-		}
-	}
-	s.Restored = restoredOf(f)
 	s.Verdict = s.judge(program)
 	return s
-}
-
-// restoredOf returns the last completed restore, or nil.
-func restoredOf(f *node.Facts) *topology.Restored {
-	for _, r := range slices.Backward(f.Runs.Runs) {
-		if r.State.Outcome != journal.Complete {
-			continue
-		}
-		if plan, err := noderestore.Decode(r.Plan); err == nil {
-			d := &plan.Decision
-			restored := &topology.Restored{Run: r.Name, Decision: d.ID, ClusterID: d.ClusterID, Time: r.State.Changed, LeftOut: d.LeftOut()}
-			restored.Earlier = earlierMembers(f)
-			root := strings.TrimSuffix(f.Data.Dir.Local, f.Data.Dir.Path)
-			if info, err := os.Stat(filepath.Join(root, plan.Node.NewData, "member")); err == nil && info.IsDir() && plan.Node.Mode != noderun.ModeSwap { // with mode swap, the new data has the old path
-				restored.DataDir = plan.Node.NewData
-			}
-			return restored
-		}
-	}
-	return nil
-}
-
-// earlierMembers returns the IDs of the members in the snapshots and in the old data of all completed restores.
-func earlierMembers(f *node.Facts) (ids []string) {
-	for _, r := range f.Runs.Runs {
-		plan, err := noderestore.Decode(r.Plan)
-		if err != nil { // a rejoin
-			continue
-		}
-		if r.State.Outcome == journal.Complete {
-			ids = append(ids, plan.Decision.EarlierMembers()...)
-		}
-	}
-	slices.Sort(ids)
-	return slices.Compact(ids)
 }
 
 // judge returns the verdict on a node, with commands for this node.

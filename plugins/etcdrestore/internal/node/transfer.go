@@ -35,19 +35,6 @@ func (o *NodeSaveOptions) lent(ctx context.Context, sum string) (*nodeapi.LentFi
 	return &nodeapi.LentFile{Path: f.Path, Size: f.Size, SHA256: f.SHA256}, nil
 }
 
-// NewCmdNodeDrop returns the command "node drop", which removes the file of node save --lend.
-func NewCmdNodeDrop(n *NodeOptions) *cobra.Command {
-	return &cobra.Command{
-		Use:    "drop NAME",
-		Hidden: true,
-		Short:  "Remove a snapshot of node save --lend",
-		Args:   command.OneFile,
-		RunE: func(_ *cobra.Command, args []string) error {
-			return n.drop(args[0])
-		},
-	}
-}
-
 // NewCmdNodeReceive returns the command "node receive", which transport.Send runs.
 func NewCmdNodeReceive(n *NodeOptions) *cobra.Command {
 	o := &NodeReceiveOptions{NodeOptions: n}
@@ -105,7 +92,7 @@ func (o *NodeReceiveOptions) count() error {
 
 // Run receives the file.
 func (o *NodeReceiveOptions) Run(ctx context.Context) error {
-	files, err := agent.OpenStore(o.uploads())
+	files, err := agent.OpenStore(o.Uploads())
 	if err != nil {
 		return err
 	}
@@ -115,11 +102,6 @@ func (o *NodeReceiveOptions) Run(ctx context.Context) error {
 		return files.Pull(ctx, o.File, o.from, o.Streams.In, answer)
 	}
 	return files.Receive(ctx, o.File, o.Streams.In, answer)
-}
-
-// uploads returns the directory for files from workstations.
-func (o *NodeOptions) uploads() string {
-	return filepath.Join(o.StateDir, filepath.Base(transport.Uploads))
 }
 
 // NewCmdNodeSend returns the command "node send", which transport.Fetch runs.
@@ -164,8 +146,8 @@ type NodeSendOptions struct {
 // Run sends the file.
 func (o *NodeSendOptions) Run(ctx context.Context) error {
 	dir := filepath.Dir(o.File)
-	if !slices.Contains(o.spareUploads(), dir) {
-		dir = o.uploads()
+	if !slices.Contains(o.SpareUploads(), dir) {
+		dir = o.Uploads()
 	}
 
 	files, err := agent.OpenStore(dir)

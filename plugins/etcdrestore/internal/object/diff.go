@@ -385,6 +385,6 @@ func (o *DiffOptions) open(ctx context.Context, path string) (_ *indexed, err er
 
 	reporter := &cli.SlowProgress{Reporter: o.Reporter(o.streams)}
 	defer reporter.Finish()
-	index, names, err := cli.IndexOf(ctx, f, kubeobject.Options{Prefix: o.Prefix, Decrypter: o.keys.decrypters(ctx), Progress: reporter})
+	index, names, err := kubeobject.IndexOf(ctx, f, kubeobject.Options{Prefix: o.Prefix, Decrypter: o.keys.decrypters(ctx), Progress: reporter})
 	return &indexed{f, index, names}, err
 }

@@ -143,11 +143,11 @@ func (o *CheckEncryptionOptions) source() (s keySource, err error) {
 			return s, err
 		}
 
-		if s.path, err = cli.EncryptionConfigPath(m); err != nil {
+		if s.path, err = kubeadm.EncryptionConfigPath(m); err != nil {
 			return s, err
 		}
 		if s.prefix == "" {
-			if s.prefix, err = m.FlagValue(cli.APIServer, "etcd-prefix"); err != nil {
+			if s.prefix, err = m.FlagValue(nodesetup.APIServerComponent, "etcd-prefix"); err != nil {
 				return s, err
 			}
 			s.prefix = cmp.Or(s.prefix, kubeobject.DefaultPrefix)
@@ -165,7 +165,7 @@ func (o *CheckEncryptionOptions) source() (s keySource, err error) {
 
 // apiServerManifest reads the manifest of this node's kube-apiserver.
 func apiServerManifest(node kubeadm.Node) (*staticpod.Manifest, error) {
-	m, err := cli.APIServerManifest(node)
+	m, err := node.APIServerManifest()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("--%s is missing, and this is not a control-plane node: %w", cli.ProviderConfigFlag, err), "copy the file from a control-plane node: %s/kube-apiserver.yaml names it", nodesetup.DefaultManifests))
 	}

@@ -180,7 +180,7 @@ func (o *GetOptions) Validate() (err error) {
 func (o *GetOptions) Run(ctx context.Context) error {
 	var list *listPrinter
 	err := o.readSnapshot(ctx, func(f *snapshot.File, opts kubeobject.Options) error {
-		ix, names, err := cli.IndexOf(ctx, f, opts)
+		ix, names, err := kubeobject.IndexOf(ctx, f, opts)
 		if err != nil {
 			return err
 		}

@@ -10,7 +10,9 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	kubeschema "k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/encryption"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/kubeobject"
@@ -40,7 +42,7 @@ func nodeOf(pod *unstructured.Unstructured) string {
 
 // configsIn returns the nodes and paths of the encryption configurations that the API servers in a snapshot use.
 func configsIn(ix *kubeobject.Index) (files []keyFile) {
-	for _, pod := range mirrorPods(ix, cli.APIServer) {
+	for _, pod := range mirrorPods(ix, nodesetup.APIServerComponent) {
 		if path, err := configPathOf(pod); err == nil && path != "" {
 			files = append(files, keyFile{node: nodeOf(pod), path: path})
 		}
@@ -54,7 +56,7 @@ func configPathOf(pod *unstructured.Unstructured) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return cli.EncryptionConfigPath(manifest)
+	return kubeadm.EncryptionConfigPath(manifest)
 }
 
 // manifestOf returns a mirror pod as a manifest.

@@ -148,7 +148,7 @@ func (o *LsOptions) Run(ctx context.Context) error {
 			return o.count(ctx, f, opts)
 		}
 
-		ix, names, err := cli.IndexOf(ctx, f, opts)
+		ix, names, err := kubeobject.IndexOf(ctx, f, opts)
 		if err != nil {
 			return err
 		}

@@ -145,7 +145,7 @@ func (o *ObjectsOptions) complete(file string, words func(*kubeobject.Index, *ku
 			return nil, err
 		}
 		defer f.Close()
-		ix, names, err := cli.IndexOf(ctx, f, kubeobject.Options{Revision: o.Revision, Prefix: o.Prefix})
+		ix, names, err := kubeobject.IndexOf(ctx, f, kubeobject.Options{Revision: o.Revision, Prefix: o.Prefix})
 		if err != nil {
 			return nil, err
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/kube/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/undo"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -19,7 +18,7 @@ import (
 // argument names an object that this state lacks, the error is ErrNotFound, and both results are valid anyway.
 func (o *UndoOptions) stateAt(ctx context.Context, f *snapshot.File, opts kubeobject.Options, revision int64) (s undo.Snapshot, want undo.Selection, err error) {
 	opts.Revision = revision
-	if s.Index, s.Names, err = cli.IndexOf(ctx, f, opts); err != nil {
+	if s.Index, s.Names, err = kubeobject.IndexOf(ctx, f, opts); err != nil {
 		return s, want, err
 	}
 

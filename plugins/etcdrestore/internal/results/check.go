@@ -9,15 +9,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
-// NodeFacts is the output of node check --facts.
-type NodeFacts struct {
-	cli.TypeMeta
-	proof.Facts
-}
-
-// Words returns the result as text for the user.
-func (n NodeFacts) Words() string { return fmt.Sprintf("%+v\n", n.Facts) }
-
 // CheckReport is the output of check -o json.
 type CheckReport struct {
 	cli.TypeMeta

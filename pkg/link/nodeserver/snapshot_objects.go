@@ -1,4 +1,4 @@
-package node
+package nodeserver
 
 import (
 	"context"
@@ -12,42 +12,40 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 )
 
-func (o snapshotOptions) keys(ctx context.Context, r nodeapi.KeysRequest) ([]byte, error) {
-	answer, err := o.askEtcd(ctx, r, nil)
+func (s Server) keys(ctx context.Context, r nodeapi.KeysRequest) ([]byte, error) {
+	answer, err := s.askEtcd(ctx, r, nil)
 	if err != nil {
 		return nil, err
 	}
 	return answer.Pack()
 }
 
-func (o snapshotOptions) objects(ctx context.Context, r nodeapi.ObjectsRequest) (*kubediff.RestoreSummary, error) {
-	file, err := snapshot.OpenContext(ctx, o.locate(r.Path))
+func (s Server) objects(ctx context.Context, r nodeapi.ObjectsRequest) (*kubediff.RestoreSummary, error) {
+	file, err := snapshot.OpenContext(ctx, s.Locate(r.Path))
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	index, _, err := cli.IndexOf(ctx, file, kubeobject.Options{})
+	index, _, err := kubeobject.IndexOf(ctx, file, kubeobject.Options{})
 	if err != nil {
 		return nil, err
 	}
 	return kubediff.CompareKeys(ctx, index, func(ctx context.Context, q kubediff.Question) (kubediff.Answer, error) {
-		return o.askEtcd(ctx, nodeapi.KeysRequest{Question: q, Limit: r.Limit}, r.Endpoints)
+		return s.askEtcd(ctx, nodeapi.KeysRequest{Question: q, Limit: r.Limit}, r.Endpoints)
 	})
 }
 
 // askEtcd compares keys with the member at the endpoints, or with the node's own one.
-func (o snapshotOptions) askEtcd(ctx context.Context, r nodeapi.KeysRequest, endpoints []string) (a kubediff.Answer, err error) {
-	running := *o.NodeOptions
-	running.RootFS = "" // a confined helper pod only needs it for the user's files
-	facts, err := running.look(ctx)
+func (s Server) askEtcd(ctx context.Context, r nodeapi.KeysRequest, endpoints []string) (a kubediff.Answer, err error) {
+	s.RootFS = "" // a confined helper pod only needs it for the user's files
+	facts, err := s.Look(ctx)
 	if err != nil {
 		return a, err
 	}
 
-	config, err := facts.EtcdClient(running.Node())
+	config, err := facts.EtcdClient(s.Node())
 	if err != nil {
 		return a, err
 	}
@@ -66,14 +64,14 @@ func (o snapshotOptions) askEtcd(ctx context.Context, r nodeapi.KeysRequest, end
 	return kubediff.Etcd{Client: client, Endpoint: config.Endpoints[0]}.Answer(ctx, r.Question), nil
 }
 
-func (o snapshotOptions) nodesBefore(ctx context.Context, id string) (contents.NodeStates, error) {
-	runs, err := journal.List(o.StateDir)
+func (s Server) nodesBefore(ctx context.Context, id string) (contents.NodeStates, error) {
+	runs, err := journal.List(s.StateDir)
 	if err != nil {
 		return nil, err
 	}
 	for _, run := range runs {
 		if plan, err := noderestore.Decode(run.Plan); err == nil && plan.Decision.ID == id && run.State.Committed {
-			return plan.NodesBefore(ctx, o.locate)
+			return plan.NodesBefore(ctx, s.Locate)
 		}
 	}
 	return nil, fmt.Errorf("%w: %s", journal.ErrNoRun, id)

@@ -1,4 +1,4 @@
-package node
+package nodeserver
 
 import (
 	"context"
@@ -9,7 +9,6 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
-	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/nodetest"
 )
@@ -23,14 +22,13 @@ func TestFixPathsInterrupted(t *testing.T) {
 	kit.Must(t, err)
 	file, err := folder.Component("etcd")
 	kit.Must(t, err)
-	o := &NodeFixPathsOptions{NodeOptions: &NodeOptions{Options: cli.NewOptions()}, Yes: true}
 	for _, barriers := range []bool{false, true} {
-		if err := o.withChanges(context.Canceled, file, barriers); errors.Is(err, nodeapi.ErrPartlyDone) != barriers {
+		if err := withChanges(context.Canceled, file, barriers); errors.Is(err, nodeapi.ErrPartlyDone) != barriers {
 			t.Errorf("barriers %t: %v", barriers, err)
 		}
 	}
 	kit.Must(t, os.WriteFile(file.Path, []byte("changed"), 0o600))
-	err = o.withChanges(context.Canceled, file, false)
+	err = withChanges(context.Canceled, file, false)
 	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), file.Path+" was changed") {
 		t.Errorf("got %v", err)
 	}
