@@ -14,7 +14,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -33,7 +32,6 @@ type site struct {
 
 	dropAt  string // the link drops once, when a node prints this text; "" means never
 	dropped atomic.Bool
-	perByte time.Duration // delay of the link
 }
 
 type siteNode struct {
@@ -86,7 +84,6 @@ type siteLink struct {
 
 func (l siteLink) Write(p []byte) (int, error) {
 	l.bytes.Add(int64(len(p)))
-	time.Sleep(time.Duration(len(p)) * l.perByte)
 	if l.dropAt != "" && bytes.Contains(p, []byte(l.dropAt)) && !l.dropped.Swap(true) {
 		l.cut()
 		return 0, io.ErrClosedPipe
@@ -216,21 +213,14 @@ func TestFetchBytes(t *testing.T) {
 	}
 }
 
-// TestEstimateUpload checks that a slow link is measured with a small share of the file, unless the file is small.
+// TestEstimateUpload checks that the estimate uses the compressed size, and names its rate.
 func TestEstimateUpload(t *testing.T) {
 	t.Parallel()
-	need.Long(t)
-	for size, measured := range map[int]bool{1 << 20: false, 4 << 20: true} {
-		f, _ := someFile(t, size)
-		s := newSite(t)
-		s.perByte = 20 * time.Microsecond
-		e, err := fleet.EstimateUpload(t.Context(), fleet.SampleSizes(t.Context(), f.Path), 3, s.nodes["cp1"])
-		kit.Must(t, err)
-		if e.Measured != measured || e.LinkBytes < f.Size/2 || e.LinkBytes > f.Size*6/10 || s.bytes.Load() > e.LinkBytes/15 {
-			t.Errorf("%d bytes: %+v, after sending %d", size, e, s.bytes.Load())
-		}
-		if want := s.perByte.Seconds() * float64(size/2); measured && (e.Seconds < want/4 || e.Seconds > 4*want || e.BlockedSeconds < 2*e.Seconds) {
-			t.Errorf("%+v, and the upload takes %.0f s", e, want)
-		}
+	f, _ := someFile(t, 1<<20)
+	sizes, err := fleet.SampleSizes(t.Context(), f.Path)()
+	kit.Must(t, err)
+	e := fleet.EstimateUpload(sizes, 3)
+	if e.LinkBytes < f.Size/2 || e.LinkBytes > f.Size*6/10 || !strings.Contains(e.Words(), "assuming 20 Mbit/s") {
+		t.Errorf("%+v: %s", e, e.Words())
 	}
 }

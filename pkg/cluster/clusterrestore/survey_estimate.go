@@ -24,7 +24,7 @@ func (r *Choices) BeginEstimate(ctx context.Context) (stop func()) {
 }
 
 // EstimateTransfer adds the time for the transfers to a plan. file is nil if the snapshot is on a node.
-func EstimateTransfer(ctx context.Context, f *fleet.Fleet, p *Plan, file *snapshot.File, r Choices) (err error) {
+func EstimateTransfer(ctx context.Context, f *fleet.Fleet, p *Plan, file *snapshot.File, r Choices) error {
 	size := max(1, p.Decision.Snapshot.Size)
 	receivers := max(1, int(p.Estimates.UploadBytes/size))
 	if file == nil || isKept(ctx, f, file.FileSHA256()) {
@@ -34,8 +34,12 @@ func EstimateTransfer(ctx context.Context, f *fleet.Fleet, p *Plan, file *snapsh
 	if r.sample == nil {
 		r.sample = fleet.SampleSizes(ctx, file.Name())
 	}
-	p.Estimates.Transfer, err = fleet.EstimateUpload(ctx, r.sample, receivers, f.All[0])
-	return err
+	sizes, err := r.sample()
+	if err != nil {
+		return err
+	}
+	p.Estimates.Transfer = fleet.EstimateUpload(sizes, receivers)
+	return nil
 }
 
 // isKept reports whether a node is known to have the file among its uploads, as after a save without a quorum.

@@ -9,32 +9,23 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
-	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 )
 
 // Assumed rates, in bytes per second.
 const (
-	linkRate = 20e6 / 8 // of a workstation's link that was not measured
+	linkRate = 20e6 / 8 // of a workstation's link
 	fileRate = 50e6     // before compression, where processors and disks are the limit, as between nodes
 )
 
-// A measurement of the link sends a share of the compressed file, within limits in bytes.
-const (
-	probeShare = 16
-	minProbe   = 64 << 10 // below it, the link is not measured
-	maxProbe   = 4 << 20
-
-	probeTimeout = 15 * time.Second
-)
 
 // TransferEstimate is the expected cost of bringing a snapshot to the nodes.
 type TransferEstimate struct {
 	Seconds        float64 `json:"seconds"`            // if the nodes can connect to each other
 	BlockedSeconds float64 `json:"blockedSeconds"`     // if they cannot
 	LinkBytes      int64   `json:"linkBytes"`          // of one compressed copy; 0 if the snapshot is on a node
-	LinkRate       float64 `json:"linkBytesPerSecond"` // from the workstation to a node
-	Measured       bool    `json:"measured"`           // otherwise that rate is assumed
+	LinkRate       float64 `json:"linkBytesPerSecond"` // assumed, from the workstation to a node
+	Measured       bool    `json:"measured"`           // always false: that rate is assumed
 }
 
 // FileSizes are the sizes of a local file, in bytes.
@@ -58,28 +49,14 @@ func SampleSizes(ctx context.Context, path string) func() (FileSizes, error) {
 	return result
 }
 
-// EstimateUpload returns the cost of Distribute for a file on the workstation and a number of receivers. It measures the link to n.
-func EstimateUpload(ctx context.Context, sample func() (FileSizes, error), receivers int, n transport.Node) (*TransferEstimate, error) {
-	size, err := sample()
-	if err != nil {
-		return nil, err
-	}
-
-	e := &TransferEstimate{LinkBytes: size.Compressed, LinkRate: linkRate}
-	if budget := min(size.Compressed/probeShare, maxProbe); budget >= minProbe {
-		limited, cancel := context.WithTimeout(ctx, probeTimeout)
-		defer cancel()
-		if rate, err := nodeapi.MeasureRate(limited, n, budget); err == nil {
-			e.LinkRate = math.Ceil(rate)
-			e.Measured = true
-		}
-	}
-
+// EstimateUpload returns the cost of Distribute for a file on the workstation and a number of receivers.
+func EstimateUpload(size FileSizes, receivers int) *TransferEstimate {
 	pass := float64(size.Plain) / fileRate
-	upload := max(pass, float64(size.Compressed)/e.LinkRate)
-	e.Seconds = math.Ceil(upload + float64(receivers-1)*pass)
-	e.BlockedSeconds = math.Ceil(float64(receivers) * upload)
-	return e, ctx.Err()
+	upload := max(pass, float64(size.Compressed)/linkRate)
+	return &TransferEstimate{
+		Seconds: math.Ceil(upload + float64(receivers-1)*pass), BlockedSeconds: math.Ceil(float64(receivers) * upload),
+		LinkBytes: size.Compressed, LinkRate: linkRate,
+	}
 }
 
 // EstimatePass returns the cost of Distribute for a file on one of the receivers. It assumes that the file cannot be compressed.
@@ -91,15 +68,11 @@ func EstimatePass(size int64, receivers int) *TransferEstimate {
 // Words returns the estimate and its assumptions as text for the user.
 func (e *TransferEstimate) Words() string {
 	period := func(seconds float64) string { return notation.Period(time.Duration(seconds) * time.Second) }
-	origin := "assumed"
-	if e.Measured {
-		origin = "measured"
-	}
 	text := "about " + period(e.Seconds)
 	if blocked := period(e.BlockedSeconds); blocked != period(e.Seconds) {
 		text += ", or " + blocked + " without an open port between the nodes"
 	}
-	return fmt.Sprintf("%s; %.1f Mbit/s from here (%s)", text, e.LinkRate*8/1e6, origin)
+	return fmt.Sprintf("%s; assuming %.0f Mbit/s from here", text, e.LinkRate*8/1e6)
 }
 
 // compressedSize estimates how many bytes transport.Send needs for a local file, from samples.

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -47,9 +46,6 @@ standard input, compressed with zstd. It prints its progress, and at the end
 whether the file is complete.`,
 		Args: command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if o.discard {
-				return o.count()
-			}
 			if err := o.File.Check(); err != nil {
 				return command.UsageError(cmd, err)
 			}
@@ -60,7 +56,6 @@ whether the file is complete.`,
 	cmd.Flags().Int64Var(&o.File.Size, "size", -1, "size of the file, in `BYTES`")
 	cmd.Flags().StringVar(&o.File.SHA256, "sha256", "", "`SHA256` of the file, in hexadecimal")
 	cmd.Flags().StringVar(&o.from, "from", "", "get the data from node send --listen on `HOST`, whose output is the input")
-	cmd.Flags().BoolVar(&o.discard, "discard", false, "only count the input, to measure the link")
 	addUrgentFlag(cmd.Flags(), &o.urgent)
 	return cmd
 }
@@ -71,24 +66,9 @@ type NodeReceiveOptions struct {
 	File transport.File
 
 	from    string
-	discard bool
 	urgent  bool
 }
 
-// count prints the total size of the input after each read.
-func (o *NodeReceiveOptions) count() error {
-	var total transport.Arrived
-	for buffer := make([]byte, 64<<10); ; {
-		n, err := o.Streams.In.Read(buffer)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		total.Have += int64(n)
-		if err := errors.Join(err, output.WriteJSON(o.Streams.Out, total)); err != nil {
-			return err
-		}
-	}
-}
 
 // Run receives the file.
 func (o *NodeReceiveOptions) Run(ctx context.Context) error {
