@@ -72,6 +72,16 @@ func (p *RunPlan) OldDataDir() string {
 	return cmp.Or(p.Aside, p.OldData)
 }
 
+// DataDirs returns the directory that etcd uses after a run with this outcome, and the one with the old data. old is "" after
+// a rollback.
+func (p *RunPlan) DataDirs(outcome string) (current, old string) {
+	if outcome == string(journal.RolledBack) {
+		return p.OldData, ""
+	}
+	part := noderun.Part{Mode: noderun.Mode(p.Mode), OldData: p.OldData, NewData: p.NewData}
+	return part.DataDir(), p.OldDataDir()
+}
+
 // aside returns the directory with the old data, unless it is one of the plan.
 func aside(p *noderun.Part, old string) string {
 	if old == p.OldData || old == p.NewData {

@@ -26,7 +26,7 @@ func (p *Plan) Check(ctx context.Context, facts *node.Facts, host kubeadm.Node) 
 
 	var r *safety.Rejoin
 	err := p.ask(ctx, facts, host, func(ctx context.Context, v noderun.ClusterView) error {
-		r = report(ctx, v, facts, host, p.DataDir())
+		r = report(ctx, v, facts, host, p.Node.DataDir())
 		return ctx.Err()
 	})
 	if err != nil {

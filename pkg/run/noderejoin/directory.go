@@ -194,11 +194,11 @@ func (m *machine) beginLog(members noderun.ClusterView) error {
 		return err
 	}
 
-	dir := m.plan.wal()
+	dir := m.Part.WALDir()
 	if dir == "" {
-		dir = datadir.WALDir(m.plan.DataDir())
+		dir = datadir.WALDir(m.Part.DataDir())
 		for _, path := range []string{filepath.Dir(dir), dir} {
-			if err := m.FS.MkdirLike(path, m.plan.DataDir()); err != nil {
+			if err := m.FS.MkdirLike(path, m.Part.DataDir()); err != nil {
 				return err
 			}
 		}
@@ -248,17 +248,17 @@ func (m *machine) removeDirectory(context.Context) error {
 func (m *machine) removeFetched() error {
 	state := m.Run.State()
 	if step, ok := state.Step(stepDirectory); !ok || step.Event != journal.Done {
-		return fmt.Errorf("%w: %s was not created by this rejoin", safety.ErrNode, m.plan.DataDir())
+		return fmt.Errorf("%w: %s was not created by this rejoin", safety.ErrNode, m.Part.DataDir())
 	}
 
-	if err := datadir.Bar(m.FS, m.plan.wal()); err != nil {
+	if err := datadir.Bar(m.FS, m.Part.WALDir()); err != nil {
 		return err
 	}
-	if err := barrier.DataLayout.Clear(m.FS, m.plan.DataDir()); err != nil {
+	if err := barrier.DataLayout.Clear(m.FS, m.Part.DataDir()); err != nil {
 		return err
 	}
-	if m.plan.wal() == "" {
+	if m.Part.WALDir() == "" {
 		return nil
 	}
-	return barrier.LogLayout.Clear(m.FS, m.plan.wal()) // the mark that makes the log unusable is last, because of its name
+	return barrier.LogLayout.Clear(m.FS, m.Part.WALDir()) // the mark that makes the log unusable is last, because of its name
 }

@@ -63,14 +63,14 @@ func (m *machine) addMember(ctx context.Context) error {
 
 // fits reports whether the data on the disk belongs to a member. It returns true if there is no data.
 func (m *machine) fits(member uint64) bool {
-	wal := m.plan.wal()
+	wal := m.Part.WALDir()
 	if wal == "" {
-		wal = datadir.WALDir(m.plan.DataDir())
+		wal = datadir.WALDir(m.Part.DataDir())
 	}
 
 	r, err := datadir.NewReader(wal)
 	if err != nil {
-		return !noderun.IsThere(datadir.DBPath(m.plan.DataDir()))
+		return !noderun.IsThere(datadir.DBPath(m.Part.DataDir()))
 	}
 	defer r.Close()
 

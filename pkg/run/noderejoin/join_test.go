@@ -102,7 +102,7 @@ func (m *machine) startProcess(t *testing.T, e *etcdtest.Member, state string, f
 	kit.Must(t, err)
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	kit.Must(t, err)
-	cmd := exec.Command(etcdtest.Binary(t, etcdtest.V37, "etcd"), "--name", e.Name, "--data-dir", m.plan.DataDir(),
+	cmd := exec.Command(etcdtest.Binary(t, etcdtest.V37, "etcd"), "--name", e.Name, "--data-dir", m.Part.DataDir(),
 		"--listen-client-urls", e.ClientURL, "--advertise-client-urls", e.ClientURL,
 		"--listen-peer-urls", e.PeerURL, "--initial-advertise-peer-urls", e.PeerURL,
 		"--initial-cluster", initial, "--initial-cluster-state", state)
@@ -210,7 +210,7 @@ func TestJoinBack(t *testing.T) {
 			m.directory(t)
 			kit.Must(t, m.makeDirectory(t.Context())) // repeated, as after an interruption
 			kit.Must(t, m.addMember(t.Context()))
-			kit.Must(t, os.MkdirAll(filepath.Join(m.plan.DataDir(), "member"), 0o700)) // simulates data that etcd has written
+			kit.Must(t, os.MkdirAll(filepath.Join(m.Part.DataDir(), "member"), 0o700)) // simulates data that etcd has written
 			kit.Must(t, m.removeFetched())
 			kit.Must(t, m.removeMember(t.Context()))
 			kit.Must(t, m.removeMember(t.Context()))

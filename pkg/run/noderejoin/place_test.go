@@ -48,8 +48,8 @@ func TestPlace(t *testing.T) {
 				facts := &node.Facts{Manifests: node.Manifests{Path: folder.Path, Folder: folder}, Etcd: node.EtcdOf(file)}
 				p := &Plan{ID: id}
 				kit.Must(t, p.place(t.Context(), facts, Request{DataDir: noted}))
-				if p.DataDir() != noted {
-					t.Fatalf("the new data is in %s, but kubeadm's configuration contains %s: %+v", p.DataDir(), noted, p)
+				if p.Node.DataDir() != noted {
+					t.Fatalf("the new data is in %s, but kubeadm's configuration contains %s: %+v", p.Node.DataDir(), noted, p)
 				}
 				m := &machine{plan: p, Machine: &noderun.Machine{Part: &p.Node}}
 				kit.Must(t, m.makeDirectory(t.Context()))

@@ -71,21 +71,7 @@ func Decode(text []byte) (*Plan, error) {
 	return &p, nil
 }
 
-// DataDir returns the directory for etcd's new data.
-func (p *Plan) DataDir() string {
-	if p.Node.Mode == noderun.ModeSwap {
-		return p.Node.OldData
-	}
-	return p.Node.NewData
-}
 
-// wal returns the directory for the new log, or "" if the log is in DataDir.
-func (p *Plan) wal() string {
-	if p.Node.Mode == noderun.ModeSwap {
-		return p.Node.OldWAL
-	}
-	return p.Node.NewWAL
-}
 
 // OldDataDir returns the directory of this node that contains etcd's old data after the rejoin, if there is any.
 func (p *Plan) OldDataDir() string {

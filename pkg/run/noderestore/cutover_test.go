@@ -224,7 +224,7 @@ func TestSwapKilled(t *testing.T) {
 			if diff := cmp.Diff(before, after); diff == "" {
 				t.Fatal("nothing has changed")
 			}
-			if id, err := clusterOf(m.data(), m.Part.OldWAL); err != nil || id != m.plan.Decision.ClusterID {
+			if id, err := clusterOf(m.Part.DataDir(), m.Part.OldWAL); err != nil || id != m.plan.Decision.ClusterID {
 				t.Errorf("etcd's directory contains cluster %s, %v", id, err)
 			}
 			kit.Must(t, m.swapBack(t.Context()))
@@ -299,7 +299,7 @@ func TestSwapWithoutOld(t *testing.T) {
 	before := tree(t, w.dir)
 	kit.Must(t, m.swap(t.Context()))
 	kit.Must(t, m.swap(t.Context()))
-	if id, err := clusterOf(m.data(), ""); err != nil || id != m.plan.Decision.ClusterID {
+	if id, err := clusterOf(m.Part.DataDir(), ""); err != nil || id != m.plan.Decision.ClusterID {
 		t.Errorf("etcd's directory contains cluster %s, %v", id, err)
 	}
 	kit.Must(t, m.swapBack(t.Context()))
@@ -366,7 +366,7 @@ func TestSwapOfEarlierVersion(t *testing.T) {
 	kit.Must(t, m.stage(t.Context()))
 	kit.Must(t, m.FS.Exchange(m.Part.OldData, m.Part.NewData))
 	kit.Must(t, m.swap(t.Context())) // like after a resume: nothing is left to do
-	if id, err := clusterOf(m.data(), ""); err != nil || id != m.plan.Decision.ClusterID {
+	if id, err := clusterOf(m.Part.DataDir(), ""); err != nil || id != m.plan.Decision.ClusterID {
 		t.Errorf("etcd's directory contains cluster %s, %v", id, err)
 	}
 	kit.Must(t, m.swapBack(t.Context()))

@@ -71,23 +71,13 @@ func open(run *journal.Run, o noderun.Options) (*machine, error) {
 	return m, nil
 }
 
-// data returns the data directory that etcd uses after the cutover.
-func (m *machine) data() string {
-	if m.Part.Mode == noderun.ModeSwap {
-		return m.Part.OldData
-	}
-	return m.Part.NewData
-}
 
 // log returns the directory of the write-ahead log that etcd uses after the cutover.
 func (m *machine) log() string {
-	switch {
-	case m.Part.NewWAL == "":
-		return datadir.WALDir(m.data())
-	case m.Part.Mode == noderun.ModeSwap:
-		return m.Part.OldWAL
+	if m.Part.NewWAL == "" {
+		return datadir.WALDir(m.Part.DataDir())
 	}
-	return m.Part.NewWAL
+	return m.Part.WALDir()
 }
 
 func firstOf(list string) string {

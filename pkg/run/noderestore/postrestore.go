@@ -42,9 +42,9 @@ func (m *machine) updateConfig(ctx context.Context) error {
 			return nil
 		}
 
-		err = apiserver.SetStoredDataDir(ctx, etcd, m.Prefix, m.data())
+		err = apiserver.SetStoredDataDir(ctx, etcd, m.Prefix, m.Part.DataDir())
 		if errors.Is(err, apiserver.ErrStored) { // the object may be encrypted, so change it through the API server
-			_, err = client.SetDataDir(ctx, m.data())
+			_, err = client.SetDataDir(ctx, m.Part.DataDir())
 		}
 		return err
 	})

@@ -136,7 +136,7 @@ func TestReplace(t *testing.T) {
 			}
 			kit.Must(t, m.exchangeManifests(t.Context()))
 			m.finishManifests(t)
-			if diff := cmp.Diff(withData(old, m.Part.OldData, m.data()), manifestsOf(t, w)); diff != "" {
+			if diff := cmp.Diff(withData(old, m.Part.OldData, m.Part.DataDir()), manifestsOf(t, w)); diff != "" {
 				t.Errorf("%s %s: -want +got\n%s", mode, components, diff)
 			}
 
@@ -149,7 +149,7 @@ func TestReplace(t *testing.T) {
 			plan, err := Make(t.Context(), w.facts, request)
 			kit.Must(t, err)
 			got, want := manifestsOf(t, w), withData(newer, m.Part.OldData, bare(plan).data())
-			got = withData(got, m.data(), bare(plan).data())
+			got = withData(got, m.Part.DataDir(), bare(plan).data())
 			for _, r := range plan.Node.Replacements {
 				got[r.Component+".yaml"] = string(r.Manifest.Bytes())
 			}

@@ -25,8 +25,8 @@ func (m *machine) startEtcd(ctx context.Context) error {
 		return err
 	}
 	// Without data in that directory, etcd would create a new cluster.
-	if id, err := clusterOf(m.data(), m.log()); err != nil || id != m.plan.Decision.ClusterID {
-		return errors.Join(fmt.Errorf("%w: %s does not contain cluster %s", noderun.ErrEtcd, m.data(), m.plan.Decision.ClusterID), err)
+	if id, err := clusterOf(m.Part.DataDir(), m.log()); err != nil || id != m.plan.Decision.ClusterID {
+		return errors.Join(fmt.Errorf("%w: %s does not contain cluster %s", noderun.ErrEtcd, m.Part.DataDir(), m.plan.Decision.ClusterID), err)
 	}
 
 	if err := m.awaitTurn(ctx); err != nil {

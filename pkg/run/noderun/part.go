@@ -51,6 +51,22 @@ func (p *Part) Empty() bool {
 	return p.Member == "" && !hasPaths && len(p.Manifests) == 0
 }
 
+// DataDir returns the data directory that etcd uses after the cutover.
+func (p *Part) DataDir() string {
+	if p.Mode == ModeSwap {
+		return p.OldData
+	}
+	return p.NewData
+}
+
+// WALDir returns the directory of the WAL that etcd uses after the cutover, or "" if the WAL is in DataDir.
+func (p *Part) WALDir() string {
+	if p.Mode == ModeSwap {
+		return p.OldWAL
+	}
+	return p.NewWAL
+}
+
 // Manifest describes a manifest of the control plane at the time of the plan.
 type Manifest struct {
 	Component string `json:"component"`

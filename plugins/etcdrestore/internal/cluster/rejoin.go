@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +17,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
-	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
@@ -197,18 +195,8 @@ func (onHosts) planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet,
 
 // finishRejoin returns the result of a rejoin. back means that the user has requested a rollback.
 func finishRejoin(o *cli.ClusterOptions, target transport.Node, s *nodeapi.Run, back bool) (ending, error) {
-	report := results.RejoinReport{
-		TypeMeta: cli.Kind("NodeRejoin"), Run: s.Name, Outcome: s.State, Member: s.Member, ClusterID: s.ClusterID,
-		DataDir: s.NewData, OldDataDir: cmp.Or(s.Aside, s.OldData),
-	}
-	if s.Mode == string(noderun.ModeSwap) {
-		report.DataDir = s.OldData
-		report.OldDataDir = s.NewData
-	}
-
+	report := results.NewRejoinReport(s.Name, s.State, s.RunPlan)
 	if back && s.State == string(journal.RolledBack) {
-		report.DataDir = s.OldData
-		report.OldDataDir = ""
 		return ending{report, "the rejoin is rolled back"}, nil
 	}
 

@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
@@ -141,7 +142,7 @@ func reportOf(run *journal.Run) cli.Object {
 	plan := run.Plan()
 	switch {
 	case noderejoin.IsPlan(plan):
-		return results.NewRejoinReport(run)
+		return results.NewRejoinReport(run.Name, string(run.State().Outcome), nodeapi.NewRunPlan(plan))
 	case noderebuild.IsPlan(plan):
 		return newRebuildReport(run)
 	}

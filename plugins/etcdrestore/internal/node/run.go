@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
@@ -262,21 +263,11 @@ func newWorkReport(run *journal.Run) workReport {
 	}
 
 	r.plan = plan
-	d := &plan.Decision
-	p := &plan.Node
-	r.Member = p.Member
-	r.ClusterID = d.ClusterID
-	r.Revision = d.Revision
-	r.OldDataDir = plan.OldDataDir()
-	r.DataDir = p.NewData
+	r.Member = plan.Node.Member
+	r.ClusterID = plan.Decision.ClusterID
+	r.Revision = plan.Decision.Revision
 	r.Missing = state.Missing
-	if p.Mode == noderun.ModeSwap {
-		r.DataDir = p.OldData
-	}
-	if state.Outcome == journal.RolledBack {
-		r.DataDir = p.OldData
-		r.OldDataDir = ""
-	}
+	r.DataDir, r.OldDataDir = nodeapi.NewRunPlan(run.Plan()).DataDirs(r.Outcome)
 
 	var down noderestore.Downtime
 	for _, rec := range run.Records() {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
@@ -24,7 +25,7 @@ func (r RejoinPlan) Words() string {
 	p.Fact("Peer URL:", "%s", strings.Join(r.Plan.PeerURLs, ", "))
 	p.Fact("Endpoints:", "%s", strings.Join(r.Plan.Endpoints, ", "))
 
-	p.Fact("New data:", "%s, as a learner at first", r.Plan.DataDir())
+	p.Fact("New data:", "%s, as a learner at first", r.Plan.Node.DataDir())
 	if r.Plan.Node.Mode == noderun.ModeSwap {
 		p.Fact("Old data:", "%s moves to %s", r.Plan.Node.OldData, r.Plan.Node.NewData)
 	} else {
@@ -62,21 +63,13 @@ type RejoinReport struct {
 	OldDataDir string `json:"oldDataDir"` // of the old data
 }
 
-// NewRejoinReport returns the result of a rejoin.
-func NewRejoinReport(run *journal.Run) RejoinReport {
-	r := RejoinReport{TypeMeta: cli.Kind("NodeRejoin"), Run: run.Name, Outcome: string(run.State().Outcome)}
-	plan, err := noderejoin.Decode(run.Plan())
-	if err != nil { // a run with an invalid plan cannot be opened
-		return r
-	}
-
-	r.Member = plan.Node.Member
-	r.ClusterID = plan.ClusterID
-	r.DataDir = plan.DataDir()
-	r.OldDataDir = plan.OldDataDir()
-	if r.Outcome == string(journal.RolledBack) {
-		r.DataDir = plan.Node.OldData
-		r.OldDataDir = ""
+// NewRejoinReport returns the report of a finished run. plan is nil if it cannot be read.
+func NewRejoinReport(run, outcome string, plan *nodeapi.RunPlan) RejoinReport {
+	r := RejoinReport{TypeMeta: cli.Kind("NodeRejoin"), Run: run, Outcome: outcome}
+	if plan != nil {
+		r.Member = plan.Member
+		r.ClusterID = plan.ClusterID
+		r.DataDir, r.OldDataDir = plan.DataDirs(outcome)
 	}
 	return r
 }
