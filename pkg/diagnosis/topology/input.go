@@ -13,7 +13,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
-	"sigs.k8s.io/yaml"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
@@ -282,15 +281,8 @@ func etcdPod(p *corev1.Pod) EtcdPod {
 
 // readConfig reads the relevant part of a ClusterConfiguration.
 func (k *Kubernetes) readConfig(text string) error {
-	var config struct {
-		ClusterName       string
-		KubernetesVersion string
-		Etcd              struct {
-			Local    struct{ DataDir string }
-			External struct{ Endpoints []string }
-		}
-	}
-	if err := yaml.Unmarshal([]byte(text), &config); err != nil {
+	config, err := kubeapi.ParseClusterConfiguration([]byte(text))
+	if err != nil {
 		return fmt.Errorf("%w: %s", kubeadm.ErrConfig, firstLine(err.Error()))
 	}
 

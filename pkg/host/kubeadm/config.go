@@ -11,6 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
+	"github.com/etcd-restore/etcd-restore/pkg/kube/kubeapi"
 )
 
 // The ConfigMap with kubeadm's configuration, and its key.
@@ -137,10 +138,6 @@ func mayHaveKeys(v staticpod.Value) bool { return v.IsNull() || v.IsMapping() }
 
 // Version returns the version of Kubernetes in a ClusterConfiguration, "" if there is none.
 func Version(config []byte) string {
-	doc, err := staticpod.ParseDocument(config)
-	if err != nil {
-		return ""
-	}
-	version, _ := doc.Root().Get("kubernetesVersion").Text()
-	return version
+	parsed, _ := kubeapi.ParseClusterConfiguration(config) // an invalid value in another field does not hide the version
+	return parsed.KubernetesVersion
 }

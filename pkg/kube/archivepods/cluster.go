@@ -19,7 +19,6 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
-	"sigs.k8s.io/yaml"
 
 	"github.com/etcd-restore/etcd-restore/pkg/kube/kubeapi"
 )
@@ -227,16 +226,11 @@ func (c *Cluster) PKI(ctx context.Context) (string, error) {
 // External returns the cluster's external etcd. The result is empty if kubeadm has created the etcd.
 func (c *Cluster) External(ctx context.Context) (External, error) {
 	config, err := c.kubeadm(ctx)
-	return config.Etcd.External, err
+	return External(config.Etcd.External), err
 }
 
-// configuration contains the settings of kubeadm that are needed here.
-type configuration struct {
-	CertificatesDir, ImageRepository string
-	Etcd                             struct{ External External }
-}
 
-func (c *Cluster) kubeadm(ctx context.Context) (config configuration, err error) {
+func (c *Cluster) kubeadm(ctx context.Context) (config kubeapi.ClusterConfiguration, err error) {
 	stored, err := c.kube.CoreV1().ConfigMaps(Namespace).Get(ctx, "kubeadm-config", metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
 		return config, nil
@@ -244,7 +238,7 @@ func (c *Cluster) kubeadm(ctx context.Context) (config configuration, err error)
 	if err != nil {
 		return config, err
 	}
-	if err := yaml.Unmarshal([]byte(stored.Data["ClusterConfiguration"]), &config); err != nil {
+	if config, err = kubeapi.ParseClusterConfiguration([]byte(stored.Data["ClusterConfiguration"])); err != nil {
 		return config, fmt.Errorf("configmap kubeadm-config: %w", err)
 	}
 	return config, nil
