@@ -18,7 +18,6 @@ const (
 	fileRate = 50e6     // before compression, where processors and disks are the limit, as between nodes
 )
 
-
 // TransferEstimate is the expected cost of bringing a snapshot to the nodes.
 type TransferEstimate struct {
 	Seconds        float64 `json:"seconds"`            // if the nodes can connect to each other

@@ -229,7 +229,6 @@ func (c *Cluster) External(ctx context.Context) (External, error) {
 	return External(config.Etcd.External), err
 }
 
-
 func (c *Cluster) kubeadm(ctx context.Context) (config kubeapi.ClusterConfiguration, err error) {
 	stored, err := c.kube.CoreV1().ConfigMaps(Namespace).Get(ctx, "kubeadm-config", metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {

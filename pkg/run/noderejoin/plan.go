@@ -71,8 +71,6 @@ func Decode(text []byte) (*Plan, error) {
 	return &p, nil
 }
 
-
-
 // OldDataDir returns the directory of this node that contains etcd's old data after the rejoin, if there is any.
 func (p *Plan) OldDataDir() string {
 	dir, _ := noderun.OldDirs(&p.Node, p.ID)

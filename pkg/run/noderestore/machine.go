@@ -71,7 +71,6 @@ func open(run *journal.Run, o noderun.Options) (*machine, error) {
 	return m, nil
 }
 
-
 // log returns the directory of the write-ahead log that etcd uses after the cutover.
 func (m *machine) log() string {
 	if m.Part.NewWAL == "" {

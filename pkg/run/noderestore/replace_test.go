@@ -148,8 +148,8 @@ func TestReplace(t *testing.T) {
 			request.ManifestsOf = data.Replaced
 			plan, err := Make(t.Context(), w.facts, request)
 			kit.Must(t, err)
-			got, want := manifestsOf(t, w), withData(newer, m.Part.OldData, bare(plan).data())
-			got = withData(got, m.Part.DataDir(), bare(plan).data())
+			got, want := manifestsOf(t, w), withData(newer, m.Part.OldData, plan.Node.DataDir())
+			got = withData(got, m.Part.DataDir(), plan.Node.DataDir())
 			for _, r := range plan.Node.Replacements {
 				got[r.Component+".yaml"] = string(r.Manifest.Bytes())
 			}

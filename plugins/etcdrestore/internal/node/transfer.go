@@ -65,10 +65,9 @@ type NodeReceiveOptions struct {
 	*NodeOptions
 	File transport.File
 
-	from    string
-	urgent  bool
+	from   string
+	urgent bool
 }
-
 
 // Run receives the file.
 func (o *NodeReceiveOptions) Run(ctx context.Context) error {
