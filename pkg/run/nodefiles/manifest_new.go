@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/url"
 	"os"
 	"path"
 	"strings"
@@ -106,11 +105,7 @@ func manifestOf(pod *corev1.Pod) (*staticpod.Manifest, error) {
 // hostOf returns the host of the first URL in a list, or "".
 func hostOf(urls string) string {
 	first, _, _ := strings.Cut(urls, ",")
-	u, err := url.Parse(first)
-	if err != nil {
-		return ""
-	}
-	return u.Hostname()
+	return notation.HostOf(first)
 }
 
 // adaptProbes keeps the kubelet from ending an etcd that does not answer the probes of the node's kubeadm.

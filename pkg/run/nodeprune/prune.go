@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/host/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
@@ -307,7 +308,7 @@ func (i Item) layout() barrier.Layout {
 // mount point, that is only the subdirectory "member" of the old data.
 func (f *finder) inside(dir string) string {
 	for _, current := range f.Current {
-		if current != dir && within(dir, current) {
+		if current != dir && notation.Inside(current, dir) {
 			return filepath.Join(dir, "member")
 		}
 	}
@@ -328,15 +329,15 @@ func (f *finder) reason(path string, kind Kind) string {
 		}
 		// In a mount point, a restore leaves the replaced data in a subdirectory of the directory that etcd uses.
 		aside := path != current && (barrier.IsAside(path) || filepath.Base(datadir.Origin(path)) != filepath.Base(path))
-		containsData := within(real, now) || within(path, current)
-		insideData := !aside && (within(now, real) || within(current, path))
+		containsData := notation.Inside(now, real) || notation.Inside(current, path)
+		insideData := !aside && (notation.Inside(real, now) || notation.Inside(path, current))
 		if containsData || insideData {
 			return "etcd uses it"
 		}
 	}
 
 	for _, needed := range f.needed {
-		if needed != "" && (within(path, needed) || within(needed, path)) {
+		if needed != "" && (notation.Inside(needed, path) || notation.Inside(path, needed)) {
 			return "an unfinished restore or rejoin needs it"
 		}
 	}
@@ -379,11 +380,6 @@ func checkUnlocked(path string) error {
 	}
 	defer db.Close()
 	return durable.CheckUnlocked(db)
-}
-
-// within reports whether path is dir, or below it.
-func within(dir, path string) bool {
-	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
 }
 
 func isThere(path string) bool {
