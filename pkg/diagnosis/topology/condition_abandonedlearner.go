@@ -9,24 +9,18 @@ const joinTime = 5 * time.Minute
 // abandonedLearners returns the learners that will not be promoted any more, for example after an interrupted
 // kubeadm join. etcd allows only one learner, so no other node can join before it is removed or
 // promoted.
-func (c *ControlPlane) abandonedLearners() (nodes []*Node) {
-	for i := range c.Nodes {
-		n := &c.Nodes[i]
-		if n.Member == nil || !n.Member.Learner || n.Excluded || c.inRun(n) {
-			continue
-		}
+func (c *ControlPlane) abandonedLearners() []*Node {
+	return c.where(func(n *Node) bool {
+		isLearner := n.Member != nil && n.Member.Learner
+		return isLearner && !n.Excluded && !c.inRun(n) && (n.Report == nil || !n.Report.mayBeJoining())
+	})
+}
 
-		if n.Report != nil {
-			etcd, known := n.Report.container("etcd").Get()
-			justStarted := known && etcd.Started != nil && n.Report.Time.Sub(*etcd.Started) < joinTime
-			if n.Report.container("etcd").IsUnknown() || justStarted {
-				continue // it may be joining now
-			}
-		}
-
-		nodes = append(nodes, n)
-	}
-	return nodes
+// mayBeJoining reports whether etcd's container is new, or whether that is not known.
+func (r *Report) mayBeJoining() bool {
+	etcd := r.container("etcd")
+	k, known := etcd.Get()
+	return etcd.IsUnknown() || known && r.startedWithin(k.Started, joinTime)
 }
 
 // clearLearners returns the advice after which another node can join.

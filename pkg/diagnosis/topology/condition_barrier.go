@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/host/barrier"
@@ -69,14 +68,10 @@ func (r *Report) atBarrier() string {
 
 // correctPath returns the step that corrects the directory in etcd's manifest or unit.
 func (r *Report) correctPath() Step {
-	by := r.Etcd.Runner()
-	switch {
-	case !by.HasManifest() && r.Data.Barrier != "":
-		return Step{Do: DoOn, Arg: by.Command(nodesetup.Show)}
-	case r.Data.MovedTo != "":
+	if r.Data.MovedTo != "" && (r.Etcd.Runner().HasManifest() || r.Data.Barrier == "") {
 		return Step{Do: DoFixPaths}
 	}
-	return Step{Do: DoOn, Arg: r.openManifest()}
+	return Step{Do: DoOn, Arg: r.etcdProgram().show()}
 }
 
 // noBarrier returns a problem if etcd could start at a path that it had before a run.

@@ -61,11 +61,10 @@ func (c *ControlPlane) isInTheWay(n *Node) bool {
 
 // clearTheWay puts the actions first that stop these etcds, and move their data aside.
 func (c *ControlPlane) clearTheWay(d decision.Decision) decision.Decision {
-	for i := range c.Nodes {
-		n := &c.Nodes[i]
-		if !c.isInTheWay(n) || d.State == StateUnfinished {
-			continue
-		}
+	if d.State == StateUnfinished {
+		return d
+	}
+	for _, n := range c.where(c.isInTheWay) {
 		a := n.moveAside()
 		a.AppendNew(d.Advice)
 		a.Sayf("First stop etcd on %s, which runs without its own data.", n.Name)

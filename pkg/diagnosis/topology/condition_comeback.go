@@ -29,7 +29,7 @@ func (c *ControlPlane) comeBack() comeback {
 
 	missing := c.Verdict.Quorum - c.running()
 	unstarted := c.neverStarted()
-	stripped := slices.DeleteFunc(c.keptIn(Stopped), func(n *Node) bool { return !n.Report.stripped() })
+	stripped := reportingIn(c.keptIn(Stopped), (*Report).stripped)
 
 	var a advice
 	switch {
@@ -55,11 +55,11 @@ func (c *ControlPlane) comeBack() comeback {
 // startRefusing returns the advice for a quorum whose members do not start because the data of another member differs.
 func (c *ControlPlane) startRefusing(stopped []*Node) (a advice, applies bool) {
 	quorum := c.Verdict.Quorum
-	refusing := slices.DeleteFunc(c.keptIn(Stopped), func(n *Node) bool { return !inconsistent(n.Report) })
+	refusing := reportingIn(c.keptIn(Stopped), inconsistent)
 	beside := c.votersIn(NoLeader, Hanging, NoAnswer)
 	kubeletOff := func(n *Node) bool { return n.Report.kubelet().IsAbsent() }
 	starting := slices.DeleteFunc(slices.Clone(stopped), kubeletOff)
-	off := slices.DeleteFunc(slices.Concat(stopped, c.votersIn(Damaged)), func(n *Node) bool { return !kubeletOff(n) })
+	off := only(slices.Concat(stopped, c.votersIn(Damaged)), kubeletOff)
 
 	switch {
 	case len(refusing) > 0 && len(beside) == 0 && len(off) > 0 && len(refusing)+len(starting) >= quorum:

@@ -38,13 +38,8 @@ func (r *Report) initializing() bool {
 func (r *Report) anew() bool { return r.emptied() && r.Health.Began != nil }
 
 // emptied returns the nodes whose etcd has lost the cluster's data.
-func (c *ControlPlane) emptied() (nodes []*Node) {
-	for i := range c.Nodes {
-		if n := &c.Nodes[i]; n.State == Emptied && !n.Excluded {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
+func (c *ControlPlane) emptied() []*Node {
+	return c.where(func(n *Node) bool { return n.State == Emptied && !n.Excluded })
 }
 
 // lost applies if etcd serves, and the cluster's data was deleted from it. A member that joins

@@ -1,8 +1,11 @@
 package topology
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
@@ -37,16 +40,11 @@ func (r *Report) canUnforce() bool {
 
 // unforce returns the steps that remove the flag on a node.
 func (r *Report) unforce() []Step {
-	note := Step{Do: DoNote, Arg: "remove --force-new-cluster from " + r.settings() + ", and then"}
-	by := r.Etcd.Runner()
-	switch {
-	case by.ByController():
-		return []Step{note, {Do: DoStatus}}
-	case by.HasManifest():
-		return []Step{{Do: DoOn, Arg: r.openManifest()}, note, {Do: DoStatus}}
-	default:
-		return []Step{{Do: DoOn, Arg: by.Command(nodesetup.Show)}, note, {Do: DoStatus}}
+	steps := []Step{{Do: DoNote, Arg: "remove --force-new-cluster from " + r.settings() + ", and then"}, {Do: DoStatus}}
+	if r.Etcd.Runner().ByController() {
+		return steps
 	}
+	return append(commands(r.etcdProgram().show()), steps...)
 }
 
 // settings names the place of etcd's flags.
@@ -56,7 +54,7 @@ func (r *Report) settings() string {
 	case by.ByController():
 		return "the StatefulSet"
 	case by.HasManifest():
-		return r.manifestPath()
+		return hint.Path(r.etcdProgram().settings())
 	default:
 		return by.Name() + " or the file that it reads"
 	}
@@ -93,6 +91,7 @@ func (c *ControlPlane) unforceFirst(d decision.Decision) decision.Decision {
 	if first.Report.canUnforce() && !c.IsOutsider(first) {
 		d.Actions = []decision.Action{{Kind: decision.SetFlag, Node: first.Name, Arg: withoutForce()}}
 	}
-	d.Sayf("On %s, %v: fix that first.", list(nodes), safety.ErrForced)
+	rest := slices.DeleteFunc(slices.Clone(d.Reasons), func(text string) bool { return strings.Contains(text, "--force-new-cluster") })
+	d.Reasons = append([]string{fmt.Sprintf("On %s, %v: fix that first.", list(nodes), safety.ErrForced)}, rest...)
 	return d
 }

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 )
 
 // outage is the maximum time between the starts of members that were off during the same outage. Members that started
@@ -18,13 +16,7 @@ func (c *ControlPlane) findForgotten() {
 	forgot := slices.DeleteFunc(c.votersIn(Serving, NoLeader, Hanging, Stopped), func(n *Node) bool { return !n.Report.Data.Forgotten || n.Report.Data.Began == nil })
 	slices.SortFunc(forgot, func(a, b *Node) int { return a.Report.Data.Began.Compare(*b.Report.Data.Began) })
 
-	voters := 0
-	for _, n := range c.Nodes {
-		if n.Voter() {
-			voters++
-		}
-	}
-	quorum := safety.Majority(voters)
+	quorum := c.Verdict.Quorum
 
 	for i := range len(forgot) - quorum + 1 {
 		first := forgot[i].Report.Data.Began

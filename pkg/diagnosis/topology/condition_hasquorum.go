@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/host/service"
@@ -112,12 +111,7 @@ func (c *ControlPlane) freeSpace(full *Report) advice {
 		return a
 	}
 
-	var members []*Node
-	for i := range c.Nodes {
-		if n := &c.Nodes[i]; n.Member != nil && (n.State == Serving || c.servesElsewhere(n)) {
-			members = append(members, n)
-		}
-	}
+	members := c.where(func(n *Node) bool { return n.Member != nil && (n.State == Serving || c.servesElsewhere(n)) })
 	leads := func(n *Node) int { return oneIf(n.Report != nil && n.Report.Health.IsLeader) }
 	slices.SortStableFunc(members, func(a, b *Node) int { return cmp.Compare(leads(a), leads(b)) })
 
@@ -131,20 +125,11 @@ func (c *ControlPlane) freeSpace(full *Report) advice {
 
 // uninspectedMembers returns the members that may be running, and that neither a report nor Kubernetes describes. It omits
 // members without a Node, because their kubelets cannot register while etcd refuses writes.
-func (c *ControlPlane) uninspectedMembers() (members []*Node) {
-	for i := range c.Nodes {
-		n := &c.Nodes[i]
-		if n.Member == nil || n.Excluded {
-			continue
-		}
-
+func (c *ControlPlane) uninspectedMembers() []*Node {
+	return c.where(func(n *Node) bool {
 		unasked := n.State == NotAsked && !c.servesElsewhere(n) && !c.unstarted(n) && !c.stale(n)
-		if unasked || n.State == NoReport {
-			members = append(members, n)
-		}
-	}
-
-	return members
+		return n.Member != nil && !n.Excluded && (unasked || n.State == NoReport)
+	})
 }
 
 // isNearlyFull reports whether a serving member is close to its quota. People get there by disarming the alarm without a compaction.
@@ -177,6 +162,11 @@ func (c *ControlPlane) follows() bool {
 // Kubernetes.
 func (c *ControlPlane) servesElsewhere(n *Node) bool {
 	return n.State == NotAsked && n.Member != nil && c.readyInKubernetes(n)
+}
+
+// servingElsewhere returns the voters for which servesElsewhere is true.
+func (c *ControlPlane) servingElsewhere() []*Node {
+	return only(c.votersIn(NotAsked), c.servesElsewhere)
 }
 
 // readyInKubernetes reports whether the node and its etcd pod are ready according to Kubernetes. If a
@@ -266,29 +256,16 @@ func (c *ControlPlane) addressOf(name string) string {
 
 // nonMembers returns nodes that are not members but can rejoin, because a restore left them out or they
 // were removed. Nodes without a manifest of etcd are not included, because rejoin needs one.
-func (c *ControlPlane) nonMembers() (nodes []*Node) {
-	for i := range c.Nodes {
-		n := &c.Nodes[i]
-		if n.Member != nil || n.Report == nil || n.Excluded || n.Report.cleared() {
-			continue
-		}
-		switch n.State {
-		case Foreign, Stopped, Damaged, NoData, Hanging, NoLeader:
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
+func (c *ControlPlane) nonMembers() []*Node {
+	canRejoin := []State{Foreign, Stopped, Damaged, NoData, Hanging, NoLeader}
+	return c.where(func(n *Node) bool {
+		return n.Member == nil && !n.Excluded && slices.Contains(canRejoin, n.State) && !n.Report.cleared()
+	})
 }
 
 // reinstalled returns nodes that are not members and cannot rejoin, because they have no manifest.
-func (c *ControlPlane) reinstalled() (nodes []*Node) {
-	for i := range c.Nodes {
-		n := &c.Nodes[i]
-		if n.Member == nil && !n.Excluded && n.wiped() {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
+func (c *ControlPlane) reinstalled() []*Node {
+	return c.where(func(n *Node) bool { return n.Member == nil && !n.Excluded && n.wiped() })
 }
 
 // served returns the highest revision of the serving members.
@@ -337,16 +314,11 @@ func saveFirst(n *Node) advice {
 
 // knownFromKubernetes returns a sentence with the members whose state is known only from Kubernetes, or "".
 func (c *ControlPlane) knownFromKubernetes() string {
-	var members []string
-	for i := range c.Nodes {
-		if n := &c.Nodes[i]; n.Voter() && c.servesElsewhere(n) {
-			members = append(members, n.Name)
-		}
-	}
+	members := c.servingElsewhere()
 	if len(members) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" The state of %s is known only from Kubernetes: %s not asked.", notation.List(members), plural(len(members), "it was", "they were"))
+	return fmt.Sprintf(" The state of %s is known only from Kubernetes: %s not asked.", list(members), plural(len(members), "it was", "they were"))
 }
 
 // readinessUnknown returns a sentence about the running API servers that could not be asked whether they are ready, or "".

@@ -25,27 +25,17 @@ func (c *ControlPlane) hidden(n *Node) bool {
 }
 
 // hiddenNodes returns the hidden nodes, or only the voters among them.
-func (c *ControlPlane) hiddenNodes(voters bool) (nodes []*Node) {
-	for i := range c.Nodes {
-		if n := &c.Nodes[i]; c.hidden(n) && (n.Voter() || !voters) {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
+func (c *ControlPlane) hiddenNodes(voters bool) []*Node {
+	return c.where(func(n *Node) bool { return c.hidden(n) && (n.Voter() || !voters) })
 }
 
 // mayServe returns the nodes whose etcd may serve although it did not answer: the hidden nodes, and those
 // whose etcd runs and timed out. If voters is true, it returns only voters.
-func (c *ControlPlane) mayServe(voters bool) (nodes []*Node) {
-	for i := range c.Nodes {
-		n := &c.Nodes[i]
+func (c *ControlPlane) mayServe(voters bool) []*Node {
+	return c.where(func(n *Node) bool {
 		hangs := n.State == Hanging && !n.stuck() && !n.Report.distrusted()
-		selected := n.Voter() || !voters
-		if (c.hidden(n) || hangs) && selected {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
+		return (c.hidden(n) || hangs) && (n.Voter() || !voters)
+	})
 }
 
 // elsewhere returns the evidence that etcd serves with members that were not asked: a member has a
@@ -78,7 +68,7 @@ func (c *ControlPlane) undetermined() *decision.Decision {
 		return c.findOutAboutOthers(others).In(StateUnknown)
 	}
 
-	anew := slices.DeleteFunc(c.emptied(), func(n *Node) bool { return !n.Report.anew() })
+	anew := reportingIn(c.emptied(), (*Report).anew)
 	deletedByQuorum := len(anew) < len(c.emptied())
 	if c.quorate() || deletedByQuorum {
 		return nil
@@ -164,7 +154,7 @@ func (c *ControlPlane) findOutAboutOthers(others []*Node) (a advice) {
 // runningOthers returns the nodes on which an etcd with the data of another cluster runs and does not
 // answer. It may serve: an etcd that is started on other nodes would then be a second cluster. The
 // result is empty if the last restore left these nodes out, or if a known cluster serves.
-func (c *ControlPlane) runningOthers() (nodes []*Node) {
+func (c *ControlPlane) runningOthers() []*Node {
 	if c.lastRestored() != nil {
 		return nil
 	}
@@ -172,19 +162,14 @@ func (c *ControlPlane) runningOthers() (nodes []*Node) {
 		return nil
 	}
 
-	for i := range c.Nodes {
-		n := &c.Nodes[i]
+	return c.where(func(n *Node) bool {
 		separate := n.State == Foreign && (n.Report.Data.ClusterID != c.ClusterID || n.Report.solitary())
 		if !separate || n.Excluded || !n.Report.Data.InUse {
-			continue
+			return false
 		}
-
 		hasCause := n.Report.distrusted() || n.Report.Data.ShortLog || n.Report.justRestored()
-		if !n.Report.etcd().IsKnown() && !hasCause && c.mayHaveQuorum(n.Report) {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
+		return !n.Report.etcd().IsKnown() && !hasCause && c.mayHaveQuorum(n.Report)
+	})
 }
 
 // stopWaiting returns the advice that keeps hanging members of another cluster from finding their quorum next to the one that serves.

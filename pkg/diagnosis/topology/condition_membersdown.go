@@ -55,7 +55,7 @@ func (c *ControlPlane) repair(lead string) advice {
 // removeExcluded returns the advice for failed members that the user has excluded. They still count for the quorum.
 func (c *ControlPlane) removeExcluded() advice {
 	failed := c.votersIn(Bare, Stopped, NoData, Damaged, Foreign, NoEtcd, NoLeader, Hanging, Unread)
-	failed = append(failed, slices.DeleteFunc(c.votersIn(NotAsked), func(n *Node) bool { return !c.unstarted(n) })...)
+	failed = append(failed, only(c.votersIn(NotAsked), c.unstarted)...)
 	failed = append(failed, slices.DeleteFunc(c.votersIn(Unreached), func(n *Node) bool { return !n.destroyed })...)
 	excluded := take(&failed, func(n *Node) bool { return n.Excluded })
 	if len(excluded) == 0 {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 )
 
@@ -63,21 +62,9 @@ func (r *Report) beforeRestore() bool {
 	return d.Missing || olderData
 }
 
-func (r *Report) openManifest() string { return "vi " + r.manifestPath() }
-
-// manifestPath returns the path of etcd's manifest, quoted for a shell.
-func (r *Report) manifestPath() string {
-	return hint.Path(r.Manifests.Path + "/" + cmp.Or(r.component("etcd").File, "etcd.yaml"))
-}
-
 // misplaced applies if a manifest of etcd names the wrong directory.
 func (c *ControlPlane) misplaced() *decision.Decision {
-	var nodes []*Node
-	for i := range c.Nodes {
-		if n := &c.Nodes[i]; n.Report != nil && !n.Excluded && n.Report.misplacement() != "" {
-			nodes = append(nodes, n)
-		}
-	}
+	nodes := c.where(func(n *Node) bool { return n.Report != nil && !n.Excluded && n.Report.misplacement() != "" })
 	if len(nodes) == 0 {
 		return nil
 	}

@@ -19,13 +19,8 @@ func (n *Node) isNew() bool {
 }
 
 // newMachines returns the nodes for which isNew is true.
-func (c *ControlPlane) newMachines() (nodes []*Node) {
-	for i := range c.Nodes {
-		if n := &c.Nodes[i]; n.isNew() {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
+func (c *ControlPlane) newMachines() []*Node {
+	return c.where((*Node).isNew)
 }
 
 // allNew reports whether no known machine has a control plane.

@@ -38,7 +38,7 @@ func (c *ControlPlane) enoughRun() bool { return c.running() >= c.Verdict.Quorum
 
 // distrustedHanging returns the voters that do not answer because their certificates have expired.
 func (c *ControlPlane) distrustedHanging() []*Node {
-	return slices.DeleteFunc(c.runningIn(Hanging), func(n *Node) bool { return !n.Report.distrusted() })
+	return reportingIn(c.runningIn(Hanging), (*Report).distrusted)
 }
 
 // wayBack returns the advice that brings the cluster back while it has no quorum.
@@ -91,13 +91,13 @@ func (c *ControlPlane) findWhyLeaderless() (a advice) {
 // lastResort returns the condition for a restore: the nodes that do not answer are off, and no other
 // step has helped.
 func lastResort(silent []*Node, tried bool) string {
-	only := "only if "
+	prefix := "only if "
 	if tried {
-		only += "that does not help, and "
+		prefix += "that does not help, and "
 	}
 	switch {
 	case len(silent) > 0:
-		return only + list(silent) + " " + plural(len(silent), "is off, and stays off", "are off, and stay off")
+		return prefix + list(silent) + " " + plural(len(silent), "is off, and stays off", "are off, and stay off")
 	case tried:
 		return "if that does not help"
 	}

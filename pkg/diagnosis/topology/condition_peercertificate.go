@@ -70,7 +70,7 @@ func (c *ControlPlane) mayJoin() []*Node {
 	if !c.quorate() && slices.ContainsFunc(c.Nodes, mayHaveWrites) {
 		return nil
 	}
-	return slices.DeleteFunc(c.keptIn(NoData), func(n *Node) bool { return !n.hasFlagsOfMember() })
+	return only(c.keptIn(NoData), (*Node).hasFlagsOfMember)
 }
 
 // recreate returns the advice that replaces a certificate of etcd by one for its address.

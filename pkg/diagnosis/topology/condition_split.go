@@ -50,15 +50,10 @@ func (c *ControlPlane) lastRestored() (last *Restored) {
 
 // sides groups the serving nodes by cluster, the largest group first.
 func (c *ControlPlane) sides() [][]*Node {
-	var serving []*Node
-	for i := range c.Nodes {
-		n := &c.Nodes[i]
+	return groupByCluster(c.where(func(n *Node) bool {
 		servesData := n.Report != nil && n.Report.Health.Serves && !n.Report.emptied()
-		if servesData && n.Report.Data.ClusterID != "" && !n.Excluded {
-			serving = append(serving, n)
-		}
-	}
-	return groupByCluster(serving)
+		return servesData && n.Report.Data.ClusterID != "" && !n.Excluded
+	}))
 }
 
 // groupByCluster groups nodes by the cluster of their data, the largest group first. The cluster ID alone does not

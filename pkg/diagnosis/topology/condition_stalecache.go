@@ -2,7 +2,6 @@ package topology
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
@@ -16,11 +15,6 @@ func (r *Report) staleCache() []problem {
 		return nil
 	}
 	return []problem{{message: "the API server serves outdated objects: " + r.APIServer.Stale, steps: byRecover()}}
-}
-
-// reporting returns the nodes and clients that are not left out, and whose report matches.
-func (c *ControlPlane) reporting(matches func(*Report) bool) []*Node {
-	return slices.DeleteFunc(c.withClients(), func(n *Node) bool { return n.Report == nil || n.Excluded || !matches(n.Report) })
 }
 
 func (c *ControlPlane) staleServers() []*Node {

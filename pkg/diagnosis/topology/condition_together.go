@@ -46,16 +46,12 @@ func (c *ControlPlane) findSplit() {
 }
 
 // restorable returns the nodes with an etcd that the user has not left out.
-func (c *ControlPlane) restorable() (nodes []*Node) {
-	for i := range c.Nodes {
-		n := &c.Nodes[i]
+func (c *ControlPlane) restorable() []*Node {
+	return c.where(func(n *Node) bool {
 		hasEtcd := n.Report != nil && n.State != NoEtcd && !n.wiped()
 		omitted := c.membersChosen() && n.Member == nil
-		if hasEtcd && !omitted && !n.Excluded {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
+		return hasEtcd && !omitted && !n.Excluded
+	})
 }
 
 // membersChosen reports whether the user has named the members.

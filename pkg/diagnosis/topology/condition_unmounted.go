@@ -52,12 +52,7 @@ func (r *Report) hidden() bool {
 // mountFirst applies if file systems have to be mounted before the state of the data can be
 // determined. No file may be written below their mount points.
 func (c *ControlPlane) mountFirst() *decision.Decision {
-	var nodes []*Node
-	for i := range c.Nodes {
-		if n := &c.Nodes[i]; n.State == NotMounted && !n.Excluded {
-			nodes = append(nodes, n)
-		}
-	}
+	nodes := c.where(func(n *Node) bool { return n.State == NotMounted && !n.Excluded })
 	if len(nodes) == 0 {
 		return nil
 	}

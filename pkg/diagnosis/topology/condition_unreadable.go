@@ -34,13 +34,8 @@ func (c *ControlPlane) unreadable() *decision.Decision {
 }
 
 // closed returns the nodes whose data cannot be read because the operating system denies access.
-func (c *ControlPlane) closed() (nodes []*Node) {
-	for i := range c.Nodes {
-		if n := &c.Nodes[i]; n.Report != nil && n.Report.Data.Unread && n.Report.Root && !n.Excluded {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
+func (c *ControlPlane) closed() []*Node {
+	return c.where(func(n *Node) bool { return n.Report != nil && n.Report.Data.Unread && n.Report.Root && !n.Excluded })
 }
 
 // knowsLast reports whether the list of members is from the last restore. It returns true if no restore

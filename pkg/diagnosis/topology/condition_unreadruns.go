@@ -9,13 +9,8 @@ import (
 )
 
 // unreadRuns returns the nodes whose records of restores cannot be read.
-func (c *ControlPlane) unreadRuns() (nodes []*Node) {
-	for i := range c.Nodes {
-		if n := &c.Nodes[i]; n.Report != nil && n.Report.RunsError != "" && n.Report.Root && !n.Excluded {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
+func (c *ControlPlane) unreadRuns() []*Node {
+	return c.where(func(n *Node) bool { return n.Report != nil && n.Report.RunsError != "" && n.Report.Root && !n.Excluded })
 }
 
 // runsUnknown applies if the records of restores on a node cannot be read, and the advice depends

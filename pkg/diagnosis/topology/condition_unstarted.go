@@ -2,7 +2,6 @@ package topology
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/coreos/go-semver/semver"
@@ -22,7 +21,7 @@ func (c *ControlPlane) Unstarted(n *Node) bool { return c.unstarted(n) }
 
 // neverStarted returns the voters that were added and never started, unless the user has excluded them.
 func (c *ControlPlane) neverStarted() []*Node {
-	return slices.DeleteFunc(c.keptIn(NotAsked), func(n *Node) bool { return !c.unstarted(n) })
+	return only(c.keptIn(NotAsked), c.unstarted)
 }
 
 // storesNames reports whether the databases contain the names of all members that were started. Those

@@ -210,10 +210,7 @@ func (c *ControlPlane) findClients() {
 		switch {
 		case n.Excluded:
 		case n.Report != nil && n.Ready != nil && !*n.Ready:
-			c.addFor(n, Finding{
-				Kind:    NodeNotReady,
-				Message: fmt.Sprintf("Kubernetes reports that %s is not ready", n.Name),
-			})
+			c.mention(n, NodeNotReady, fmt.Sprintf("Kubernetes reports that %s is not ready", n.Name))
 		case n.Report == nil:
 			c.addFor(n, Finding{
 				Kind:    NodeNotAsked,

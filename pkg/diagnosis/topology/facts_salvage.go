@@ -94,7 +94,7 @@ func (c *ControlPlane) provable(from *Node) bool {
 		return from.State.up() && len(c.votersIn(NoLeader, Hanging, Stopped, Damaged)) == 1 && c.enoughWALs(from, running)
 	}
 
-	stopped := slices.DeleteFunc(c.votersIn(Stopped, Damaged), func(n *Node) bool { return !n.Report.sound() })
+	stopped := reportingIn(c.votersIn(Stopped, Damaged), (*Report).sound)
 	own := from.Copy()
 	compared := slices.DeleteFunc(slices.Concat(running, stopped), func(n *Node) bool { return !n.Copy().SameHistory(own) })
 	return c.enoughWALs(from, compared)
@@ -153,13 +153,8 @@ func (c *ControlPlane) hasRival(candidate *Node) bool {
 }
 
 // withData returns the nodes that have data of the cluster, including learners.
-func (c *ControlPlane) withData() (nodes []*Node) {
-	for i := range c.Nodes {
-		if n := &c.Nodes[i]; n.State.up() || n.State == Stopped || n.State == Damaged {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
+func (c *ControlPlane) withData() []*Node {
+	return c.where(func(n *Node) bool { return n.State.up() || n.State == Stopped || n.State == Damaged })
 }
 
 // salvageOf returns the salvage of a member, without a majority.

@@ -11,7 +11,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
-	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
@@ -74,6 +73,16 @@ func (c *ControlPlane) addFor(n *Node, f Finding) {
 	c.add(f)
 }
 
+// mention adds a finding about a node that does not block a restore.
+func (c *ControlPlane) mention(n *Node, kind Kind, message string) {
+	c.addFor(n, Finding{Kind: kind, Message: message})
+}
+
+// block adds a finding about a node that has to be resolved before a restore.
+func (c *ControlPlane) block(n *Node, kind Kind, message, resolve string) {
+	c.addFor(n, Finding{Kind: kind, Message: message, Resolve: resolve, Blocks: true})
+}
+
 // find collects the findings, the worst first.
 func (c *ControlPlane) find(input Input) {
 	c.findExternal()
@@ -129,18 +138,12 @@ func (c *ControlPlane) findAbout(n *Node) {
 
 	c.findNames(n)
 	if n.Member != nil && n.Member.Learner {
-		c.addFor(n, Finding{
-			Kind:    MemberLearner,
-			Message: fmt.Sprintf("%s is a learner: it has no vote, and may not have caught up", n.Name),
-		})
+		c.mention(n, MemberLearner, n.Name+" is a learner: it has no vote, and may not have caught up")
 	}
 
 	c.findUnregistered(n)
 	if n.Ready != nil && !*n.Ready && n.State != Unreached && n.State != NoReport {
-		c.addFor(n, Finding{
-			Kind:    NodeNotReady,
-			Message: fmt.Sprintf("Kubernetes reports that %s is not ready", n.Name),
-		})
+		c.mention(n, NodeNotReady, fmt.Sprintf("Kubernetes reports that %s is not ready", n.Name))
 	}
 }
 
@@ -160,12 +163,7 @@ func (c *ControlPlane) findUnmounted(n *Node) bool {
 	if n.State != NotMounted {
 		return false
 	}
-	c.addFor(n, Finding{
-		Kind:    NodeNotMounted,
-		Message: fmt.Sprintf("on %s, %s", n.Name, n.Report.unmountedClause()),
-		Resolve: "mount it there" + c.orWithout("; or ", n),
-		Blocks:  true,
-	})
+	c.block(n, NodeNotMounted, fmt.Sprintf("on %s, %s", n.Name, n.Report.unmountedClause()), "mount it there"+c.orWithout("; or ", n))
 	return true
 }
 
@@ -173,56 +171,27 @@ func (c *ControlPlane) findUnmounted(n *Node) bool {
 func (c *ControlPlane) findSilent(n *Node) bool {
 	switch {
 	case (n.State == Unreached || n.podless) && c.mustStayOff(n):
-		c.addFor(n, Finding{
-			Kind:    NodeUnreachable,
-			Message: fmt.Sprintf("%s does not answer: %s", n.Name, n.why()),
-			Resolve: "it must not start with its old data" + c.orWithout("; ", n),
-			Blocks:  true,
-		})
+		c.block(n, NodeUnreachable, fmt.Sprintf("%s does not answer: %s", n.Name, n.why()),
+			"it must not start with its old data"+c.orWithout("; ", n))
 	case n.State == Unreached:
-		c.addFor(n, Finding{
-			Kind:    NodeUnreachable,
-			Message: fmt.Sprintf("%s does not answer: %s", n.Name, n.why()),
-			Resolve: "power it on" + c.orWithout("; or, if it is off and stays off, ", n),
-			Blocks:  true,
-		})
+		c.block(n, NodeUnreachable, fmt.Sprintf("%s does not answer: %s", n.Name, n.why()),
+			"power it on"+c.orWithout("; or, if it is off and stays off, ", n))
 	case n.State == NoReport:
-		c.addFor(n, Finding{
-			Kind:    NodeNoReport,
-			Message: fmt.Sprintf("%s could not be asked: %s", n.Name, n.why()),
-			Resolve: n.remedy,
-			Blocks:  true,
-		})
+		c.block(n, NodeNoReport, fmt.Sprintf("%s could not be asked: %s", n.Name, n.why()), n.remedy)
 	case n.State != NotAsked:
 		return false
 	case c.unstarted(n):
-		c.addFor(n, Finding{
-			Kind:    MemberWithout,
-			Message: fmt.Sprintf("%s was added as a member (%s), and was never started", n.Name, n.Member.ID),
-			Resolve: c.resolveUnstarted(n),
-			Blocks:  true,
-		})
+		c.block(n, MemberWithout, fmt.Sprintf("%s was added as a member (%s), and was never started", n.Name, n.Member.ID),
+			c.resolveUnstarted(n))
 	case c.stale(n):
-		c.addFor(n, Finding{
-			Kind:    MemberWithout,
-			Message: fmt.Sprintf("member %s (%s) is on no node of this cluster", n.Name, n.Member.ID),
-			Resolve: "restart its kubelet, which registers it; or remove the member" + c.orWithout(", or ", n),
-			Blocks:  true,
-		})
+		c.block(n, MemberWithout, fmt.Sprintf("member %s (%s) is on no node of this cluster", n.Name, n.Member.ID),
+			"restart its kubelet, which registers it; or remove the member"+c.orWithout(", or ", n))
 	case n.Member != nil:
-		c.addFor(n, Finding{
-			Kind:    NodeNotAsked,
-			Message: fmt.Sprintf("member %s is on none of the nodes asked; its peer URL is %s", n.Name, strings.Join(n.Member.PeerURLs, ",")),
-			Resolve: "add --ssh " + hint.Path(cmp.Or(address(n.Member), n.Name)) + c.orWithout(", or ", n),
-			Blocks:  true,
-		})
+		c.block(n, NodeNotAsked, fmt.Sprintf("member %s is on none of the nodes asked; its peer URL is %s", n.Name, strings.Join(n.Member.PeerURLs, ",")),
+			"add --ssh "+hint.Path(cmp.Or(address(n.Member), n.Name))+c.orWithout(", or ", n))
 	default:
-		c.addFor(n, Finding{
-			Kind:    NodeNotAsked,
-			Message: fmt.Sprintf("%s is a control-plane node that was not asked%s", n.Name, c.unlisted()),
-			Resolve: "add --ssh " + hint.Path(n.Name) + c.orWithout(", or ", n),
-			Blocks:  true,
-		})
+		c.block(n, NodeNotAsked, fmt.Sprintf("%s is a control-plane node that was not asked%s", n.Name, c.unlisted()),
+			"add --ssh "+hint.Path(n.Name)+c.orWithout(", or ", n))
 	}
 	return true
 }
@@ -231,40 +200,20 @@ func (c *ControlPlane) findSilent(n *Node) bool {
 func (c *ControlPlane) findReset(n *Node) bool {
 	switch {
 	case c.onOwnHost(n) && n.wiped():
-		c.addFor(n, Finding{
-			Kind:    NodeWithout,
-			Message: fmt.Sprintf("%s was reinstalled or reset: it has no etcd", n.Name),
-			Resolve: "install etcd there again" + c.orWithout("; or ", n),
-			Blocks:  true,
-		})
+		c.block(n, NodeWithout, n.Name+" was reinstalled or reset: it has no etcd",
+			"install etcd there again"+c.orWithout("; or ", n))
 	case n.State == Bare:
-		c.addFor(n, Finding{
-			Kind:    NodeUnreachable,
-			Message: fmt.Sprintf("%s was reinstalled: %s", n.Name, n.why()),
-			Resolve: "remove its member, and join it with kubeadm" + c.orWithout("; or ", n),
-			Blocks:  true,
-		})
+		c.block(n, NodeUnreachable, fmt.Sprintf("%s was reinstalled: %s", n.Name, n.why()),
+			"remove its member, and join it with kubeadm"+c.orWithout("; or ", n))
 	case n.Report.stripped() && !n.Report.Health.Serves:
-		c.addFor(n, Finding{
-			Kind:    NodeWithout,
-			Message: n.wipedClause(),
-			Resolve: "put them back, or join it with kubeadm when the other nodes are healthy" + c.orWithout("; until then, ", n),
-			Blocks:  true,
-		})
+		c.block(n, NodeWithout, n.wipedClause(),
+			"put them back, or join it with kubeadm when the other nodes are healthy"+c.orWithout("; until then, ", n))
 	case n.Report.halfJoined():
-		c.addFor(n, Finding{
-			Kind:    NodeWithout,
-			Message: n.wipedClause(),
-			Resolve: "reset it, and join it with kubeadm when the other nodes are healthy" + c.orWithout("; until then, ", n),
-			Blocks:  true,
-		})
+		c.block(n, NodeWithout, n.wipedClause(),
+			"reset it, and join it with kubeadm when the other nodes are healthy"+c.orWithout("; until then, ", n))
 	case n.Report.cleared() && !n.Report.Health.Serves:
-		c.addFor(n, Finding{
-			Kind:    NodeWithout,
-			Message: fmt.Sprintf("%s was reset: it has neither manifests nor a kubelet", n.Name),
-			Resolve: "join it with kubeadm when the other nodes are healthy" + c.orWithout("; until then, ", n),
-			Blocks:  true,
-		})
+		c.block(n, NodeWithout, n.Name+" was reset: it has neither manifests nor a kubelet",
+			"join it with kubeadm when the other nodes are healthy"+c.orWithout("; until then, ", n))
 	default:
 		return false
 	}
@@ -288,64 +237,28 @@ func (c *ControlPlane) findOutside(n *Node) bool {
 
 	switch {
 	case n.State == Foreign && c.standsApart(n.Report):
-		c.addFor(n, Finding{
-			Kind:    ClusterOther,
-			Message: fmt.Sprintf("the data on %s is a separate cluster of one member", n.Name),
-			Resolve: rejoin + "stop its etcd and move that data aside",
-			Blocks:  true,
-		})
+		c.block(n, ClusterOther, fmt.Sprintf("the data on %s is a separate cluster of one member", n.Name),
+			rejoin+"stop its etcd and move that data aside")
 	case n.Member == nil && n.State == Foreign:
-		c.addFor(n, Finding{
-			Kind:    ClusterOther,
-			Message: fmt.Sprintf(other, n.Name, n.Report.Data.ClusterID, c.ClusterID, cause),
-			Resolve: rejoin + without(n),
-			Blocks:  true,
-		})
+		c.block(n, ClusterOther, fmt.Sprintf(other, n.Name, n.Report.Data.ClusterID, c.ClusterID, cause), rejoin+without(n))
 	case n.Member == nil && n.isEtcdHost():
-		c.addFor(n, Finding{
-			Kind:    NodeWithout,
-			Message: fmt.Sprintf("%s is an etcd host, but not a member", n.Name),
-			Resolve: rejoin + without(n) + ", or name it in --members",
-			Blocks:  true,
-		})
+		c.block(n, NodeWithout, n.Name+" is an etcd host, but not a member", rejoin+without(n)+", or name it in --members")
 	case n.Member == nil && n.State != NoEtcd:
-		c.addFor(n, Finding{
-			Kind:    NodeWithout,
-			Message: fmt.Sprintf("%s is a control-plane node, but not an etcd member", n.Name),
-			Resolve: rejoin + without(n) + ", or name it in --members",
-			Blocks:  true,
-		})
+		c.block(n, NodeWithout, n.Name+" is a control-plane node, but not an etcd member",
+			rejoin+without(n)+", or name it in --members")
 	case n.Member == nil && n.Report.worker():
-		c.addFor(n, Finding{
-			Kind:    NodeWithout,
-			Message: fmt.Sprintf("%s runs no part of a control plane: it is a worker", n.Name),
-			Resolve: "do not name it with --ssh" + c.orWithout("; or ", n),
-			Blocks:  true,
-		})
+		c.block(n, NodeWithout, n.Name+" runs no part of a control plane: it is a worker",
+			"do not name it with --ssh"+c.orWithout("; or ", n))
 	case n.Member == nil:
-		c.addFor(n, Finding{
-			Kind:    NodeWithout,
-			Message: fmt.Sprintf("%s is a control-plane node, but not an etcd member", n.Name),
-			Resolve: without(n) + ", or name it in --members",
-			Blocks:  true,
-		})
+		c.block(n, NodeWithout, n.Name+" is a control-plane node, but not an etcd member",
+			without(n)+", or name it in --members")
 	case foreign && !n.Report.Health.Serves && !c.quorate() && byFlags(n, *n.Member): // a restore replaces that data, too
-		c.addFor(n, Finding{
-			Kind:    ClusterOther,
-			Message: fmt.Sprintf(other, n.Name, n.Report.Data.ClusterID, c.ClusterID, cause),
-		})
+		c.mention(n, ClusterOther, fmt.Sprintf(other, n.Name, n.Report.Data.ClusterID, c.ClusterID, cause))
 	case foreign:
-		c.addFor(n, Finding{
-			Kind:    ClusterOther,
-			Message: fmt.Sprintf(other, n.Name, n.Report.Data.ClusterID, c.ClusterID, cause),
-			Resolve: without(n) + " and bring it back with rejoin " + n.Name,
-			Blocks:  true,
-		})
+		c.block(n, ClusterOther, fmt.Sprintf(other, n.Name, n.Report.Data.ClusterID, c.ClusterID, cause),
+			without(n)+" and bring it back with rejoin "+n.Name)
 	case n.State == Foreign:
-		c.addFor(n, Finding{
-			Kind:    MemberRemoved,
-			Message: fmt.Sprintf("the data on %s is from member %s, but the cluster lists it as %s: it was removed and added again, or the data was copied", n.Name, n.Report.Data.MemberID, n.Member.ID),
-		})
+		c.mention(n, MemberRemoved, fmt.Sprintf("the data on %s is from member %s, but the cluster lists it as %s: it was removed and added again, or the data was copied", n.Name, n.Report.Data.MemberID, n.Member.ID))
 	default:
 		return false
 	}
@@ -402,12 +315,8 @@ func (c *ControlPlane) findNames(n *Node) {
 	m := n.Member
 	members := "name the right members with --members"
 	if e.Name != "" && m.Name != "" && e.Name != m.Name {
-		c.addFor(n, Finding{
-			Kind:    NameDiffers,
-			Message: fmt.Sprintf("the etcd on %s names its member %s, but the cluster lists it as %s", cmp.Or(n.Report.Hostname, n.Host), e.Name, m.Name),
-			Resolve: members,
-			Blocks:  true,
-		})
+		c.block(n, NameDiffers, fmt.Sprintf("the etcd on %s names its member %s, but the cluster lists it as %s", cmp.Or(n.Report.Hostname, n.Host), e.Name, m.Name),
+			members)
 	}
 
 	chosenByEtcd := c.inPods() && slices.Equal(e.PeerURLs, []string{defaultPeerURL}) // it may take the address of the pod
@@ -429,10 +338,7 @@ func (c *ControlPlane) findNames(n *Node) {
 	known := n.Report.Data.Path != "" && !n.Report.Data.Assumed
 	reported := n.Report.Data.UpgradeData != "" // by olderAtUpgrade
 	if configured && known && !reported && n.Report.Data.Path != k.DataDir {
-		c.addFor(n, Finding{
-			Kind:    DataDirDiffers,
-			Message: fmt.Sprintf("kubeadm-config has the etcd data directory %s, but the manifest on %s has %s", k.DataDir, n.Name, n.Report.Data.Path),
-		})
+		c.mention(n, DataDirDiffers, fmt.Sprintf("kubeadm-config has the etcd data directory %s, but the manifest on %s has %s", k.DataDir, n.Name, n.Report.Data.Path))
 		last := &c.Findings[len(c.Findings)-1]
 		sameOrigin := datadir.Origin(k.DataDir) == datadir.Origin(n.Report.Data.Path) // Strays would follow the links of this machine
 		switch {
@@ -452,25 +358,14 @@ func (c *ControlPlane) findNames(n *Node) {
 // other members have their data in the configured directory, the data of this node moves there, which
 // requires a quorum without it.
 func (c *ControlPlane) agree(n *Node) (a advice) {
-	var voters, others int
-	right := false
-	for i := range c.Nodes {
-		o := &c.Nodes[i]
-		if !o.Voter() {
-			continue
-		}
-		voters++
-		if o != n && o.State == Serving {
-			others++
-			right = right || o.Report.Data.Path == c.Kubernetes.DataDir
-		}
-	}
+	others := slices.DeleteFunc(c.votersIn(Serving), func(other *Node) bool { return other == n })
+	right := slices.ContainsFunc(others, func(other *Node) bool { return other.Report.Data.Path == c.Kubernetes.DataDir })
 
 	switch {
 	case !right || n.Report.Data.WALPath != "":
 		a.Note("set etcd.local.dataDir to " + n.Report.Data.Path)
 		a.Append(byHand("", c.kubectlStep(editKubeadmConfig)))
-	case others >= safety.Majority(voters):
+	case len(others) >= c.Verdict.Quorum:
 		a.On(decision.Rejoin, n.Name)
 		a.Goal = decision.ToRejoin
 	default:

@@ -11,16 +11,10 @@ import (
 // findLeftOut adds the findings about a node that the restore leaves out.
 func (c *ControlPlane) findLeftOut(n *Node) {
 	if n.Report.ran(layout.Worker) {
-		c.addFor(n, Finding{
-			Kind:    Excluded,
-			Message: fmt.Sprintf("%s is a worker, and left out: it runs no control-plane component", n.Name),
-		})
+		c.mention(n, Excluded, n.Name+" is a worker, and left out: it runs no control-plane component")
 		return
 	}
-	c.addFor(n, Finding{
-		Kind:    Excluded,
-		Message: fmt.Sprintf("%s is left out: it must not boot with its old data", n.Name),
-	})
+	c.mention(n, Excluded, n.Name+" is left out: it must not boot with its old data")
 	c.findServing(n)
 	c.findHidden(n)
 }

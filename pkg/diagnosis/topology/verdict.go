@@ -2,7 +2,6 @@ package topology
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
@@ -44,20 +43,12 @@ type Verdict struct {
 // count counts the voters, and those that serve.
 func (c *ControlPlane) count() {
 	v := &c.Verdict
-	for _, n := range c.Nodes {
-		if n.Voter() {
-			v.Voters++
-		}
-	}
+	v.Voters = len(c.where((*Node).Voter))
 	v.Quorum = safety.Majority(v.Voters)
 
 	v.Serving = len(c.serving())
 	if v.Serving > 0 {
-		for i := range c.Nodes {
-			if n := &c.Nodes[i]; n.Voter() && c.servesElsewhere(n) {
-				v.Serving++
-			}
-		}
+		v.Serving += len(c.servingElsewhere())
 	}
 }
 
@@ -109,38 +100,4 @@ func (c *ControlPlane) serving() (names []string) {
 // restoreByHand returns the command that restores an etcd without a static pod.
 func restoreByHand(members string) string {
 	return hint.SnapshotX("restore", "SNAPSHOT").Switch("all-members").Flag("initial-cluster", cmp.Or(members, "NAME=PEER-URL,...")).WithSource()
-}
-
-// votersIn returns the voters in any of these states.
-func (c *ControlPlane) votersIn(states ...State) (nodes []*Node) {
-	for i := range c.Nodes {
-		if n := &c.Nodes[i]; n.Voter() && slices.Contains(states, n.State) {
-			nodes = append(nodes, n)
-		}
-	}
-	return nodes
-}
-
-// keptIn is like votersIn, without the nodes that the user has excluded.
-func (c *ControlPlane) keptIn(states ...State) []*Node {
-	return slices.DeleteFunc(c.votersIn(states...), func(n *Node) bool { return n.Excluded })
-}
-
-// take removes the nodes for which fits returns true, and returns them.
-func take(nodes *[]*Node, fits func(*Node) bool) (taken []*Node) {
-	*nodes = slices.DeleteFunc(*nodes, func(n *Node) bool {
-		if fits(n) {
-			taken = append(taken, n)
-			return true
-		}
-		return false
-	})
-	return taken
-}
-
-func names(nodes []*Node) (names []string) {
-	for _, n := range nodes {
-		names = append(names, n.Name)
-	}
-	return names
 }

@@ -53,20 +53,14 @@ func (c *ControlPlane) salvageClause(s *Salvage) string {
 		return fmt.Sprintf("%s, and no WAL has later writes; a salvage shows whether its database is damaged", holds)
 	}
 
-	var others []string
-	for i := range c.Nodes {
-		if n := &c.Nodes[i]; n.Voter() && !slices.Contains(s.Nodes, n.Name) && !c.unstarted(n) {
-			others = append(others, n.Name)
-		}
-	}
-
+	others := c.where(func(n *Node) bool { return n.Voter() && !slices.Contains(s.Nodes, n.Name) && !c.unstarted(n) })
 	if len(others) == 0 && len(s.Nodes) == 1 { // the other members were never started
 		return holds + ", and no other member has data"
 	}
 	if len(others) == 0 || s.Provable { // some of these members are still running
 		return fmt.Sprintf("%s, and once all members are stopped, save can recover all writes from the data on %s, unless it finds damage", holds, notation.List(s.Nodes))
 	}
-	return fmt.Sprintf("%s, but the data on %s may lack writes that only %s had", holds, notation.List(s.Nodes), notation.List(others))
+	return fmt.Sprintf("%s, but the data on %s may lack writes that only %s had", holds, notation.List(s.Nodes), list(others))
 }
 
 // repairClause describes the salvage of a member whose database is damaged.
@@ -101,7 +95,7 @@ func (c *ControlPlane) repairClause(s *Salvage) string {
 
 // blankClause names the members that have started without their data. It returns nothing if there are none.
 func (c *ControlPlane) blankClause() []string {
-	blank := slices.DeleteFunc(c.votersIn(NoData), func(n *Node) bool { return !n.Report.blank() })
+	blank := reportingIn(c.votersIn(NoData), (*Report).blank)
 	if len(blank) == 0 {
 		return nil
 	}
