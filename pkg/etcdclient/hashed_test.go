@@ -8,17 +8,16 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
-	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // The hash of the stream also gives the SHA-256 of the file, so that a node need not read the file for a transfer.
-func TestSaveNotesFileSum(t *testing.T) {
+func TestSaveReturnsFileSum(t *testing.T) {
 	t.Parallel()
 	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37, Size: 1})
 	c.Start(t)
-	ctx := wrapping.WithSumNotes(t.Context())
+	ctx := t.Context()
 	endpoints := c.Client(t).Endpoints()
 	client, err := etcdclient.Dial(ctx, etcdclient.Config{Endpoints: endpoints})
 	kit.Must(t, err)
@@ -27,7 +26,7 @@ func TestSaveNotesFileSum(t *testing.T) {
 	kit.Must(t, err)
 	content, err := os.ReadFile(saved.Path)
 	kit.Must(t, err)
-	if got, want := wrapping.FileSum(ctx, saved.SHA256), fmt.Sprintf("%x", sha256.Sum256(content)); got != want {
+	if got, want := saved.FileSHA256, fmt.Sprintf("%x", sha256.Sum256(content)); got != want {
 		t.Errorf("got %q, want %s", got, want)
 	}
 }

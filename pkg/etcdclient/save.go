@@ -15,7 +15,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot/savefile"
-	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 )
 
 // SaveOptions are the options of Save.
@@ -31,6 +30,8 @@ type Saved struct {
 	Size   int64  // bytes, before compression
 	SHA256 string // of the database, hexadecimal; the snapshot ends with it
 	Status *snapshot.Status
+
+	FileSHA256 string // of the database and its trailer, before compression
 }
 
 // Save writes a snapshot of the member at endpoint to the file path, which is compressed if it ends in .zst or .gz.
@@ -51,7 +52,7 @@ func (c *Client) Save(ctx context.Context, endpoint, path string, opts SaveOptio
 	if err != nil {
 		return Saved{}, err
 	}
-	return Saved{Path: path, Size: received.Size, SHA256: hex.EncodeToString(received.SHA256[:]), Status: written.Status}, nil
+	return Saved{Path: path, Size: received.Size, SHA256: hex.EncodeToString(received.SHA256[:]), Status: written.Status, FileSHA256: received.FileSHA256}, nil
 }
 
 // Progress receives the progress of a long task. Add may be called from several goroutines.
@@ -94,6 +95,7 @@ type StreamOptions struct {
 type Received struct {
 	Size           int64 // of the database and its digest, in bytes
 	SHA256         [sha256.Size]byte
+	FileSHA256     string // of the database and its digest, in hexadecimal
 	StorageVersion string // of the database; empty if the server is older than 3.6
 }
 
@@ -139,6 +141,7 @@ type stream struct {
 
 	trailer []byte            // the member's digest; set before the first queue is closed
 	sum     [sha256.Size]byte // the digest of the received data; set before the second queue is closed
+	fileSum string            // like sum, but of the data and sum, in hexadecimal
 }
 
 func (s *stream) run(maintenance pb.MaintenanceClient, sink Sink, progress Progress) (Received, error) {
@@ -195,7 +198,7 @@ func (s *stream) run(maintenance pb.MaintenanceClient, sink Sink, progress Progr
 		return Received{}, sinkError{err}
 	}
 	return Received{
-		Size: size + sha256.Size, SHA256: s.sum, StorageVersion: first.GetVersion(),
+		Size: size + sha256.Size, SHA256: s.sum, FileSHA256: s.fileSum, StorageVersion: first.GetVersion(),
 	}, nil
 }
 
@@ -269,7 +272,9 @@ func (s *stream) hash(received <-chan []byte, out chan<- []byte) {
 			return
 		}
 	}
-	copy(s.sum[:], wrapping.FinishSum(s.ctx, h))
+	copy(s.sum[:], h.Sum(nil))
+	h.Write(s.sum[:])
+	s.fileSum = hex.EncodeToString(h.Sum(nil))
 }
 
 // sinkError marks an error of the sink, which explain returns unchanged.

@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 )
 
@@ -33,6 +34,8 @@ var (
 type Config struct {
 	Path   string    // of the snapshot file; if Stream is set, only used in messages
 	Stream io.Reader // read the snapshot from here instead
+
+	Input *snapshot.Input // the snapshot at Path, if an earlier step may have unwrapped it; may be nil
 
 	// Make, if set, creates the database instead of a snapshot: it writes the content to w, which appends to
 	// the empty file. Such a database has no SHA-256, and cannot be compacted.

@@ -126,11 +126,11 @@ func (r *run) fillWithMake(ctx context.Context, db *durable.File) error {
 // kernel makes the first copy, which shares the blocks of the file if possible. Then this copy is read
 // instead of the file. So the hash is correct even if another program changes the file meanwhile.
 func (r *run) copySnapshot(ctx context.Context, dbs []*durable.File) (size int64, d digest, err error) {
-	src, release, err := r.unpackedSource(ctx)
+	src, err := r.source()
 	if err != nil {
 		return 0, digest{}, err
 	}
-	defer release()
+	defer src.Close()
 
 	if stated := wrapping.StatedSize(src.Reader); stated > 0 { // a plain file was measured before
 		if err := r.measure(stated); err != nil {
@@ -164,19 +164,6 @@ func (r *run) copySnapshot(ctx context.Context, dbs []*durable.File) (size int64
 		}
 	}
 	return size, d, nil
-}
-
-// unpackedSource is like source, but uses the decompressed copy of an earlier step, if there is one.
-func (r *run) unpackedSource(ctx context.Context) (src snapshot.Stream, release func(), err error) {
-	if r.Stream == nil {
-		if kept := wrapping.FindUnpacked(ctx, r.Path); kept != nil {
-			wrapping.DropUnpacked(ctx) // TMPDIR may use memory that etcd needs
-			size := kept.Info.Size()
-			return snapshot.Stream{Reader: io.NewSectionReader(kept.File, 0, size), Size: size}, kept.Release, nil
-		}
-	}
-	src, err = r.source()
-	return src, src.Close, err
 }
 
 // fillCompact writes the live records of the snapshot to the first db.

@@ -83,10 +83,13 @@ func Decide(f *snapshot.File, cfg Config, now time.Time) (*Plan, error) {
 
 // source opens the snapshot for reading it once. The size is -1 if it is not known.
 func (r *run) source() (snapshot.Stream, error) {
-	if r.Stream == nil {
-		return snapshot.OpenStream(r.Path)
+	switch {
+	case r.Stream != nil:
+		return snapshot.NewStream(r.Stream)
+	case r.Input != nil:
+		return r.Input.Stream()
 	}
-	return snapshot.NewStream(r.Stream)
+	return snapshot.OpenStream(r.Path)
 }
 
 // canPreview reports whether the snapshot can be inspected without reading it completely. If it cannot be opened,
@@ -105,10 +108,13 @@ func (r *run) canPreview() bool {
 
 // open opens the snapshot for random access.
 func (r *run) open(ctx context.Context) (*snapshot.File, error) {
-	if r.Stream == nil {
-		return snapshot.OpenContext(ctx, r.Path)
+	switch {
+	case r.Stream != nil:
+		return snapshot.Spool(r.Path, r.Stream)
+	case r.Input != nil:
+		return r.Input.Open(ctx)
 	}
-	return snapshot.Spool(r.Path, r.Stream)
+	return snapshot.OpenContext(ctx, r.Path)
 }
 
 // preview makes the decisions from the original snapshot. check, if not nil, reads it completely.

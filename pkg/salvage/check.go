@@ -22,7 +22,7 @@ import (
 
 // checkStructure reads the complete db, and returns an error if it is damaged. etcd's own packages check nothing.
 func (d *database) checkStructure(ctx context.Context) error {
-	f, err := snapshot.OpenContext(ctx, d.db)
+	f, err := d.open(ctx)
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func (d *database) checkStructure(ctx context.Context) error {
 
 // checkLog returns an error if the db contradicts the log of m.
 func (d *database) checkLog(ctx context.Context, m *member) error {
-	f, err := snapshot.OpenContext(ctx, d.db)
+	f, err := d.open(ctx)
 	if err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (m *member) compareDB(ctx context.Context) error {
 		return err
 	}
 
-	f, err := snapshot.OpenContext(ctx, m.own.db)
+	f, err := m.own.open(ctx)
 	if err != nil {
 		return err
 	}
@@ -231,7 +231,7 @@ const firstChange = 2
 
 // sumAt returns a hash of the keys that exist at a revision. Unlike HashKV, it does not depend on the compaction.
 func (d *database) sumAt(ctx context.Context, at int64, seed maphash.Seed) (uint64, error) {
-	f, err := snapshot.OpenContext(ctx, d.db)
+	f, err := d.open(ctx)
 	if err != nil {
 		return 0, err
 	}

@@ -31,6 +31,15 @@ type database struct {
 	comparedFrom        int64 // the values from this revision on were compared with a log; 0: none
 
 	origin repair.Origin // compared with the log of its member
+
+	input *snapshot.Input // only for the base, which may be compressed
+}
+
+func (d *database) open(ctx context.Context) (*snapshot.File, error) {
+	if d.input != nil {
+		return d.input.Open(ctx)
+	}
+	return snapshot.OpenContext(ctx, d.db)
 }
 
 // applied returns the last entry that the db contains.
@@ -62,7 +71,7 @@ func readDB(path string) (database, error) {
 }
 
 func (d *database) read() error {
-	f, err := snapshot.OpenContext(context.Background(), d.db)
+	f, err := d.open(context.Background())
 	if err != nil {
 		return err
 	}
@@ -123,19 +132,28 @@ func (e *election) useBase(ctx context.Context, path string) error {
 		return nil
 	}
 
-	d, err := readDB(path)
-	if err = errors.Join(err, d.dbErr); err == nil {
+	d := database{db: path, input: &snapshot.Input{Path: path}}
+	err := d.read()
+	if err == nil {
 		err = d.checkStructure(ctx)
 	}
 	if err == nil && d.applied() == 0 && d.revision > 1 { // it can still fill holes
 		d.dbErr = fmt.Errorf("%w: %s does not contain the index of its last WAL entry: a snapshot from an archive never does", ErrConfig, path)
 	}
 	if err != nil {
+		d.input.Close()
 		return badBase(err)
 	}
 
 	e.base = &d
 	return nil
+}
+
+// tryBase returns the error of useBase.
+func tryBase(ctx context.Context, path string) error {
+	var e election
+	defer e.close()
+	return e.useBase(ctx, path)
 }
 
 func badBase(err error) error {
@@ -216,7 +234,7 @@ func (m *member) written(ctx context.Context, from, to uint64) (map[pair]bool, e
 
 // holds reports whether the db contains one of the pairs in a change after a revision.
 func (d *database) holds(ctx context.Context, after int64, pairs map[pair]bool) (found bool, err error) {
-	f, err := snapshot.OpenContext(ctx, d.db)
+	f, err := d.open(ctx)
 	if err != nil {
 		return false, err
 	}

@@ -93,6 +93,9 @@ func elect(ctx context.Context, cfg Config) (*election, error) {
 
 func (e *election) close() {
 	e.draft.discard()
+	if e.base != nil {
+		e.base.input.Close()
+	}
 	if e.repaired != nil {
 		e.repaired.discard()
 	}

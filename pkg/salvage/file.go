@@ -154,6 +154,7 @@ func verify(ctx context.Context, f *snapshot.File, r *Report, p Progress) error 
 	}
 
 	r.SHA256 = checked.SHA256
+	r.FileSHA256 = f.Sums().File
 	r.Revision = view.Revision()
 	r.Compacted = view.Compacted()
 	r.setMembers(facts.Members)

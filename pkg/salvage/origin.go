@@ -251,7 +251,7 @@ func baseAsDatabase(ctx context.Context, cfg Config) string {
 		return ""
 	}
 
-	if !isDamage(new(election).useBase(ctx, cfg.Base)) {
+	if !isDamage(tryBase(ctx, cfg.Base)) {
 		return ""
 	}
 	if hasKeys, _ := repair.HasKeys(ctx, cfg.Base); !hasKeys { // useBase reports the error

@@ -17,6 +17,8 @@ type Report struct {
 	SHA256 string `json:"sha256,omitempty"` // SHA-256 of its database, in hexadecimal
 	Size   int64  `json:"size,omitempty"`   // size of its database, in bytes
 
+	FileSHA256 string `json:"-"` // of the snapshot with its trailer; "": unknown
+
 	ClusterID      string          `json:"clusterID"` // in hexadecimal, as etcd prints it
 	Directories    []Directory     `json:"directories"`
 	Configurations []Configuration `json:"configurations"` // all that may have committed the last writes

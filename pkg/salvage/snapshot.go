@@ -62,7 +62,7 @@ func salvageFile(ctx context.Context, cfg Config) (*Report, error) {
 	if err := scan(ctx, m.own.db, remains.Add); err != nil {
 		return nil, addHint(err)
 	}
-	if err := new(election).useBase(ctx, cfg.Base); err != nil {
+	if err := tryBase(ctx, cfg.Base); err != nil {
 		return nil, addHint(err)
 	}
 

@@ -12,7 +12,6 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/task"
-	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 )
 
 // Trailer is the result of comparing the database with the SHA-256 after it.
@@ -25,10 +24,16 @@ const (
 	TrailerMissing    Trailer = "missing"
 )
 
-// digests contains the hashes that Digest has computed.
+// Sums has the SHA-256 hashes of a snapshot, in hexadecimal. "" means unknown.
+type Sums struct {
+	Database string // without the trailer
+	File     string // with the trailer; if that is missing, with Database as the trailer
+}
+
+// digests is the result of Digest.
 type digests struct {
-	db, file string // SHA-256 of the database, and of the whole file with the trailer
-	state    Trailer
+	Sums
+	state Trailer
 }
 
 // Digest returns the SHA-256 of the database, and the result of comparing it with the trailer. It reads the
@@ -42,56 +47,68 @@ func (s *File) Digest(ctx context.Context) (sum string, state Trailer, err error
 		}
 		s.digests.Store(d)
 	}
-	return d.db, d.state, nil
+	return d.Database, d.state, nil
 }
 
-// FileSHA256 returns the SHA-256 of the whole file, in hexadecimal, if Digest has computed it, and ""
-// otherwise. It also returns "" for a compressed snapshot, because Digest only reads the decompressed copy.
-func (s *File) FileSHA256() string {
-	if d := s.digests.Load(); d != nil && !s.unpacked && s.Unchanged() == nil {
-		return d.file
+// Sums returns the hashes that Digest has computed, unless the file has changed since.
+func (s *File) Sums() Sums {
+	if d := s.digests.Load(); d != nil && s.Unchanged() == nil {
+		return d.Sums
 	}
-	return ""
+	return Sums{}
+}
+
+// ContentSHA256 returns the one of the Sums that covers all of Content.
+func (s *File) ContentSHA256() string {
+	if s.HasTrailer() {
+		return s.Sums().File
+	}
+	return s.Sums().Database
+}
+
+// FileSHA256 is like ContentSHA256, but returns "" if the content differs from the file, because that is wrapped.
+func (s *File) FileSHA256() string {
+	if s.unpacked {
+		return ""
+	}
+	return s.ContentSHA256()
 }
 
 func (s *File) digest(ctx context.Context) (*digests, error) {
-	if d := s.assumed(ctx); d != nil {
-		return d, nil
-	}
-
 	h := sha256.New()
 	if _, err := io.CopyBuffer(h, task.Reader(ctx, io.NewSectionReader(s.f, 0, s.size)), make([]byte, 1<<20)); err != nil {
 		return nil, fmt.Errorf("read %s: %w", s.name, err)
 	}
-	got := wrapping.FinishSum(ctx, h)
+	got := h.Sum(nil)
 
-	d := &digests{db: hex.EncodeToString(got), state: TrailerMissing}
+	trailer := got
+	state := TrailerMissing
 	if s.HasTrailer() {
-		want, err := s.trailer()
-		if err != nil {
+		var err error
+		if trailer, err = s.trailer(); err != nil {
 			return nil, err
 		}
-		d.state = TrailerMismatched
-		if bytes.Equal(got, want) {
-			d.state = TrailerMatched
+		state = TrailerMismatched
+		if bytes.Equal(got, trailer) {
+			state = TrailerMatched
 		}
-		h.Write(want)
 	}
 
-	d.file = hex.EncodeToString(h.Sum(nil))
-	return d, nil
+	h.Write(trailer)
+	return &digests{Sums{hex.EncodeToString(got), hex.EncodeToString(h.Sum(nil))}, state}, nil
 }
 
-// assumed returns the hashes that an earlier step has computed, or nil. The trailer must show that they are for this snapshot.
-func (s *File) assumed(ctx context.Context) *digests {
-	known := wrapping.AssumedSums(ctx, s.name)
-	if known.Database == "" || s.Unchanged() != nil {
-		return nil
+// assume lets Digest use the hashes of an earlier step, if the trailer shows that they are for this snapshot.
+func (s *File) assume(known Sums) {
+	if known.Database == "" {
+		return
 	}
-	if claimed, err := s.ClaimedSHA256(); err != nil || claimed != known.Database {
-		return nil
+	if s.unpacked {
+		known.File = "" // it may be the hash of the wrapped file
 	}
-	return &digests{db: known.Database, file: known.File, state: TrailerMatched}
+	if claimed, err := s.ClaimedSHA256(); err == nil && claimed == known.Database {
+		s.digests.CompareAndSwap(nil, &digests{known, TrailerMatched})
+	}
 }
 
 // digesting is a call of Digest that runs in the background.

@@ -46,14 +46,19 @@ func HasTrailer(size int64) bool { return size%512 == TrailerSize }
 
 // File is an open snapshot. Close it.
 type File struct {
+	*shared
+	db *boltfile.File
+}
+
+// shared is the part of a File that Again does not duplicate.
+type shared struct {
 	name string
 	f    *os.File
 	info os.FileInfo // when the file was opened
-	db   *boltfile.File
-	size int64 // of the database, without the trailer
+	size int64       // of the database, without the trailer
 
-	users    *atomic.Int32 // number of Files that share f, see Again
-	unpacked bool          // f is not the file called name, but a decompressed copy
+	users    atomic.Int32 // the last one closes f
+	unpacked bool         // f is not the file called name, but a decompressed copy
 	digests  atomic.Pointer[digests]
 }
 
@@ -73,11 +78,16 @@ func OpenContext(ctx context.Context, path string) (*File, error) {
 		return nil, err
 	}
 
-	if wrapped {
-		defer durable.Release(f)
-		return openPacked(ctx, path, f)
+	if !wrapped {
+		return open(path, f)
 	}
-	return open(path, f)
+
+	defer durable.Release(f)
+	in, err := unwrapFile(ctx, path, f)
+	if err != nil {
+		return nil, err
+	}
+	return spool(path, in)
 }
 
 // openShared opens path and takes the shared lock, which prevents an etcd from changing the file.
@@ -178,7 +188,7 @@ func open(name string, f *os.File) (_ *File, err error) {
 		return nil, hint.New(fmt.Errorf("%w: %s is empty", ErrNotSnapshot, name), "it was not written completely: copy it again from its source, or save a new snapshot")
 	}
 
-	s := &File{name: name, f: f, info: info, size: info.Size(), users: new(atomic.Int32)}
+	s := &File{shared: &shared{name: name, f: f, info: info, size: info.Size()}}
 	s.users.Store(1)
 	if HasTrailer(s.size) {
 		s.size -= TrailerSize
@@ -198,7 +208,7 @@ func (s *File) withCause(err error) error {
 	if !errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrNotSnapshot) {
 		return err
 	}
-	if cause := wrapping.Converted(s.name, io.NewSectionReader(s.f, 0, s.info.Size())); cause != nil {
+	if cause := wrapping.Converted(s.name, s.Content()); cause != nil {
 		return cause
 	}
 	return err
@@ -218,28 +228,32 @@ func (s *File) checkSize() error {
 	return wrapping.Damaged(fmt.Errorf("%w: %s: it continues for %d bytes after its end, and no SHA-256 confirms it", ErrCorrupt, s.name, rest-TrailerSize))
 }
 
-// Again returns another File for the same open file, so that it can be used after s is closed. A compressed
-// snapshot is not decompressed again.
+// Again returns another File for the same open file, so that it can be used after s is closed. The snapshot
+// is not decompressed or hashed again.
 func (s *File) Again() (*File, error) {
-	again := &File{name: s.name, f: s.f, users: s.users, info: s.info, size: s.size, unpacked: s.unpacked}
-	again.digests.Store(s.digests.Load())
 	db, err := boltfile.New(s.f, s.size)
 	if err != nil {
 		return nil, s.explain(err)
 	}
-	again.db = db
 	s.users.Add(1)
-	return again, nil
+	return &File{s.shared, db}, nil
 }
 
 // Close releases the file.
 func (s *File) Close() error {
 	err := s.db.Close()
-	if s.users.Add(-1) > 0 {
-		return err
-	}
-	return errors.Join(err, durable.Release(s.f))
+	return errors.Join(err, s.release())
 }
+
+func (s *shared) release() error {
+	if s.users.Add(-1) > 0 {
+		return nil
+	}
+	return durable.Release(s.f)
+}
+
+// Content returns the database and its trailer, without any wrapping. It can be read until the file is closed.
+func (s *shared) Content() *io.SectionReader { return io.NewSectionReader(s.f, 0, s.info.Size()) }
 
 // Name returns the path that the snapshot was opened with.
 func (s *File) Name() string { return s.name }

@@ -98,38 +98,6 @@ func copyToTemp(tmp *os.File, in io.Reader) error {
 	return err
 }
 
-// openPacked opens the wrapped snapshot in f. It uses the copy of an earlier call, if ctx has kept it.
-func openPacked(ctx context.Context, path string, f *os.File) (*File, error) {
-	if kept := wrapping.FindUnpacked(ctx, path); kept != nil {
-		defer kept.Release()
-		earlier := &File{name: path, f: kept.File, info: kept.Info, size: kept.Info.Size(), users: kept.Users, unpacked: true}
-		if earlier.HasTrailer() {
-			earlier.size -= TrailerSize
-		}
-		return earlier.Again()
-	}
-
-	source, err := f.Stat()
-	if err != nil {
-		return nil, cannotOpen(err)
-	}
-
-	wrapping.DropUnpacked(ctx) // frees its space first
-	in, err := unwrapFile(ctx, path, f)
-	if err != nil {
-		return nil, err
-	}
-	s, err := spool(path, in)
-	if err != nil {
-		return nil, err
-	}
-
-	if s.info.Size() != source.Size() { // a transfer distinguishes the two by their sizes
-		wrapping.KeepUnpacked(ctx, source, &wrapping.Unpacked{File: s.f, Info: s.info, Users: s.users})
-	}
-	return s, nil
-}
-
 // Stream is a snapshot that can be read once, from beginning to end.
 type Stream struct {
 	io.Reader       // an *os.File, unless the snapshot is compressed or otherwise wrapped

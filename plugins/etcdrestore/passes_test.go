@@ -13,7 +13,6 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
@@ -22,7 +21,7 @@ import (
 	dbrestore "github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
-	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -69,10 +68,10 @@ func TestPassesOnNode(t *testing.T) {
 		kit.Must(t, loan.Make(t.Context(), nodeapi.SaveRequest{Path: path}, nil))
 	})
 	requirePasses(t, "rchar", len(content), 0, func() {
-		_, err := clusterrestore.OpenRemote(t.Context(), nil, nil, clusterrestore.Choices{Loan: loan})
-		kit.Must(t, err)
-		ctx := wrapping.AssumeSums(t.Context(), loan.File.Path, loan.Sums())
-		_, err = nodeapi.On(node).Decide(ctx, noderestore.Basis{Snapshot: loan.File.Path, InitialCluster: oneMember, TargetVersion: "3.7", Now: time.Now()})
+		lent := clusterrestore.LoanSource(loan)
+		kit.Must(t, lent.OpenOnNode(t.Context(), nil, nil, false))
+		basis := noderestore.Basis{InitialCluster: oneMember, TargetVersion: "3.7", Now: time.Now()}
+		_, err := nodeapi.On(node).Decide(t.Context(), nodeapi.DecideRequest{Snapshot: lent.Input, Basis: basis})
 		kit.Must(t, err)
 		source, err := loan.Keep(t.Context())
 		kit.Must(t, err)
@@ -80,7 +79,7 @@ func TestPassesOnNode(t *testing.T) {
 		kit.Must(t, err)
 	})
 	requirePasses(t, "rchar", len(content), 1, func() { // the default
-		_, err := nodeapi.On(node).Describe(t.Context(), nodeapi.DescribeRequest{Path: loan.File.Path})
+		_, err := nodeapi.On(node).Describe(t.Context(), nodeapi.DescribeRequest{Snapshot: snapshot.Input{Path: loan.File.Path}})
 		kit.Must(t, err)
 	})
 }
@@ -100,11 +99,14 @@ func TestByteChangesAfterHash(t *testing.T) {
 		kit.Must(t, os.WriteFile(loan.File.Path, changed, 0o600))
 		source, err := loan.Keep(t.Context())
 		kit.Must(t, err)
-		ctx := task.UrgentIf(wrapping.AssumeSums(t.Context(), source.File.Path, loan.Sums()), true)
+		ctx := t.Context()
+		source.File.Urgent = true
+		in := &snapshot.Input{Path: source.File.Path, Sums: loan.Sums()}
 		_, err = dbrestore.Run(ctx, dbrestore.Config{
-			Path: source.File.Path, Cluster: cluster, ExpectSHA256: loan.SHA256,
+			Path: in.Path, Input: in, Cluster: cluster, ExpectSHA256: loan.SHA256,
 			Targets: []dbrestore.Target{{Member: "cp1", DataDir: filepath.Join(t.TempDir(), "data")}},
 		})
+		in.Close()
 		if !errors.Is(err, dbrestore.ErrOther) {
 			t.Errorf("byte %d: staging: %v", at, err)
 		}
@@ -122,25 +124,30 @@ func TestUnpackedOnce(t *testing.T) {
 	z, err := zstd.NewWriter(nil)
 	kit.Must(t, err)
 	kit.Must(t, os.WriteFile(path, z.EncodeAll(content, nil), 0o600))
-	ctx := wrapping.WithUnpackedCache(wrapping.WithSumNotes(t.Context()))
-	defer wrapping.DropUnpacked(ctx)
-	var upload transport.File
+	ctx := t.Context()
+	source := clusterrestore.NewSource(snapshot.Input{Path: path}, nil)
+	defer source.Close()
+	var upload fleet.UploadSource
 	requirePasses(t, "wchar", len(content), 1, func() {
-		kit.Must(t, fleet.ReadSnapshots(ctx, path)[0].Err)
-		_, err := preflight.TakeExcerpt(ctx, path)
+		kit.Must(t, fleet.ReadSnapshot(ctx, &source.Input).Err)
+		_, err := preflight.TakeExcerpt(ctx, &source.Input)
+		kit.Must(t, err, source.Open(ctx, nil))
+	})
+	requirePasses(t, "rchar", len(content), 0, func() { // Open has hashed it
+		_, err := noderestore.Decide(ctx, &source.Input, noderestore.Basis{InitialCluster: oneMember, TargetVersion: "3.7", Now: time.Now()})
 		kit.Must(t, err)
-		file, err := clusterrestore.OpenSnapshot(ctx, clusterrestore.Choices{Snapshot: path}, nil)
-		kit.Must(t, err)
-		defer file.Close()
-		upload, err = clusterrestore.ForUpload(ctx, file)
+		upload, err = source.ForUpload(ctx, false)
 		kit.Must(t, err)
 	})
-	there, err := transport.Send(ctx, node, upload, nil)
+
+	kit.Must(t, os.Truncate(path, 0)) // the later steps only need the copy
+	there, err := upload.Send(ctx, node, nil)
 	kit.Must(t, err)
 	requireThere(t, there, content)
 
-	kit.Must(t, os.WriteFile(path, z.EncodeAll([]byte("other"), nil), 0o600))
-	if fleet.ReadSnapshots(ctx, path)[0].Err == nil {
-		t.Error("the copy of a changed file was used")
-	}
+	cluster, err := membership.New(oneMember, "token", nil)
+	kit.Must(t, err)
+	target := dbrestore.Target{Member: "cp1", DataDir: filepath.Join(t.TempDir(), "data")}
+	_, err = dbrestore.Run(ctx, dbrestore.Config{Path: path, Input: &source.Input, Cluster: cluster, Targets: []dbrestore.Target{target}})
+	kit.Must(t, err)
 }

@@ -23,7 +23,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/link/ssh"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
-	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 	archivecommands "github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/archive"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cluster"
@@ -75,8 +74,6 @@ func run(ctx context.Context, streams cli.Streams, opts *cli.Options, remote boo
 	streams.In = archivecmd.Peekable(streams.In)
 	fetcher, streams := archivecmd.NewFetcher(streams)
 	defer fetcher.Close()
-	ctx = wrapping.WithUnpackedCache(wrapping.WithSumNotes(ctx))
-	defer wrapping.DropUnpacked(ctx)
 
 	root := newRoot(streams, opts)
 	args = command.WithoutPrefix(root, args, "snapshot", "save", "restore")

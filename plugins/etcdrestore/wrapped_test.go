@@ -17,7 +17,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
-	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
@@ -164,14 +164,12 @@ func TestWrappedSnapshotIsRead(t *testing.T) {
 // uploadsOriginal checks that the nodes would receive want.
 func uploadsOriginal(t *testing.T, path string, want []byte) {
 	t.Helper()
-	ctx := wrapping.WithUnpackedCache(wrapping.WithSumNotes(t.Context()))
-	defer wrapping.DropUnpacked(ctx)
-	f, err := clusterrestore.OpenSnapshot(ctx, clusterrestore.Choices{Snapshot: path}, nil)
+	source := clusterrestore.NewSource(snapshot.Input{Path: path}, nil)
+	defer source.Close()
+	kit.Must(t, source.Open(t.Context(), nil))
+	upload, err := source.ForUpload(t.Context(), false)
 	kit.Must(t, err)
-	defer f.Close()
-	upload, err := clusterrestore.ForUpload(ctx, f)
-	kit.Must(t, err)
-	if upload.SHA256 != fmt.Sprintf("%x", sha256.Sum256(want)) {
+	if upload.File.SHA256 != fmt.Sprintf("%x", sha256.Sum256(want)) {
 		t.Errorf("the upload is not the original: %+v", upload)
 	}
 }

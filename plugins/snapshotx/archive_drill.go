@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -46,7 +47,9 @@ func (o *archiveDrillOptions) Validate() error { return nil }
 func (o *archiveDrillOptions) Run(ctx context.Context) error {
 	reporter := o.Reporter(o.streams)
 	defer reporter.Finish()
-	drilled, err := o.Drill.Run(ctx, &o.Archives, o.snapshot, reporter)
+	in := &snapshot.Input{Path: o.snapshot}
+	defer in.Close()
+	drilled, err := o.Drill.Run(ctx, &o.Archives, in, reporter)
 	if err != nil {
 		return err
 	}

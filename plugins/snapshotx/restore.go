@@ -102,8 +102,8 @@ func (o *RestoreOptions) Validate() error {
 		return errors.New("--all-members cannot be combined with --name, --data-dir or --wal-dir: use --output-dir")
 	case !o.AllMembers && o.given("output-dir"):
 		return errors.New("--output-dir needs --all-members: for one member, use --data-dir")
-	case o.given("expect-sha256") && !isSHA256(o.ExpectSHA256):
-		return fmt.Errorf("--expect-sha256 must be 64 hexadecimal digits, got %q", o.ExpectSHA256)
+	case o.given("expect-sha256") && !isSHA256(o.Config.ExpectSHA256):
+		return fmt.Errorf("--expect-sha256 must be 64 hexadecimal digits, got %q", o.Config.ExpectSHA256)
 	case o.DryRun && o.File == stdin:
 		return errors.New("standard input can be read only once: save the snapshot to a file for --dry-run")
 	}
@@ -128,7 +128,9 @@ func (o *RestoreOptions) Run(ctx context.Context) error {
 		return err
 	}
 
-	if cfg, err = o.sameOnAllHosts(ctx, cfg); err != nil {
+	cfg, err = o.sameOnAllHosts(ctx, cfg)
+	defer cfg.Input.Close()
+	if err != nil {
 		return err
 	}
 	if o.DryRun {
@@ -245,7 +247,7 @@ func ownedParent(path string) string {
 // direct reports whether a state from an archive can be written directly into the data directories.
 // Otherwise it is written to a file first, which can be read several times and has a SHA-256.
 func (o *RestoreOptions) direct(cfg restore.Config) bool {
-	readsFirst := o.DryRun || o.Compact || o.ExpectSHA256 != ""
+	readsFirst := o.DryRun || o.Config.Compact || o.Config.ExpectSHA256 != ""
 	if readsFirst {
 		return false
 	}
@@ -263,18 +265,11 @@ func (o *RestoreOptions) config(ctx context.Context) (restore.Config, error) {
 		return restore.Config{}, err
 	}
 
-	cfg := restore.Config{
-		Path:          o.File,
-		Cluster:       cluster,
-		ExpectSHA256:  o.ExpectSHA256,
-		SkipHashCheck: o.SkipHashCheck,
-		Bump:          o.bump(),
-		MarkCompacted: o.MarkCompacted || chooses(o.bump().Mode),
-		Compact:       o.Compact,
-		KeepAlarms:    o.KeepAlarms,
-		ResetAuth:     o.ResetAuth,
-		TargetVersion: o.TargetVersion,
-	}
+	cfg := o.Config
+	cfg.Path = o.File
+	cfg.Cluster = cluster
+	cfg.Bump = o.bump()
+	cfg.MarkCompacted = o.MarkCompacted || chooses(cfg.Bump.Mode)
 	if o.File == stdin {
 		cfg.Path = "standard input"
 		cfg.Stream = o.streams.In
@@ -352,7 +347,6 @@ type RestoreOptions struct {
 	InitialCluster    string
 	Token             string
 	AdvertisePeerURLs []string
-	SkipHashCheck     bool
 	BumpRevision      BumpValue
 	MarkCompacted     bool
 
@@ -362,12 +356,9 @@ type RestoreOptions struct {
 	SeenRevisions []string
 	SeenDataDirs  []string
 	SeenEndpoints []string
-	ExpectSHA256  string
-	TargetVersion string
-	Compact       bool
-	KeepAlarms    bool
-	ResetAuth     bool
 	DryRun        bool
+
+	Config restore.Config // has the flags that need no conversion
 
 	flags   *pflag.FlagSet
 	streams Streams
@@ -381,7 +372,7 @@ func (o *RestoreOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.InitialCluster, "initial-cluster", "", "all members as `NAME=URL,…` (default: only this one)")
 	fs.StringVar(&o.Token, "initial-cluster-token", "", "`TOKEN` for the new cluster (default: random)")
 	fs.StringSliceVar(&o.AdvertisePeerURLs, "initial-advertise-peer-urls", nil, "peer `URLs` of the member (default: as in --initial-cluster)")
-	fs.BoolVar(&o.SkipHashCheck, "skip-hash-check", false, "accept a file without SHA-256, or with a wrong one, after checking every page")
+	fs.BoolVar(&o.Config.SkipHashCheck, "skip-hash-check", false, "accept a file without SHA-256, or with a wrong one, after checking every page")
 	o.BumpRevision.addFlags(fs, &o.MarkCompacted)
 	fs.Uint64("initial-memory-map-size", 0, "`N` is ignored; accepted for compatibility with etcdutl")
 
@@ -391,11 +382,11 @@ func (o *RestoreOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringArrayVar(&o.SeenRevisions, "seen-revision", nil, "revision `N` that the old cluster is known to have reached (repeatable)")
 	fs.StringArrayVar(&o.SeenDataDirs, "seen-data-dir", nil, "data `DIR` of a stopped old member, or DIR,WAL-DIR (repeatable)")
 	fs.StringArrayVar(&o.SeenEndpoints, "seen-endpoint", nil, "client `URL` of a live old member (repeatable)")
-	fs.StringVar(&o.ExpectSHA256, "expect-sha256", "", "refuse the snapshot unless its SHA-256 is `HEX`, as printed by save or verify (not by sha256sum)")
-	fs.StringVar(&o.TargetVersion, "target-version", "", "create the data directory for etcd `V`, one of "+strings.Join(restore.Versions(), ", ")+" (default: the version of the snapshot)")
-	fs.BoolVar(&o.Compact, "compact", false, "omit old revisions: the database is smaller, and etcd has nothing to compact at its first start")
-	fs.BoolVar(&o.KeepAlarms, "keep-alarms", false, "keep active alarms")
-	fs.BoolVar(&o.ResetAuth, "reset-auth", false, "remove all users and roles and disable authentication")
+	fs.StringVar(&o.Config.ExpectSHA256, "expect-sha256", "", "refuse the snapshot unless its SHA-256 is `HEX`, as printed by save or verify (not by sha256sum)")
+	fs.StringVar(&o.Config.TargetVersion, "target-version", "", "create the data directory for etcd `V`, one of "+strings.Join(restore.Versions(), ", ")+" (default: the version of the snapshot)")
+	fs.BoolVar(&o.Config.Compact, "compact", false, "omit old revisions: the database is smaller, and etcd has nothing to compact at its first start")
+	fs.BoolVar(&o.Config.KeepAlarms, "keep-alarms", false, "keep active alarms")
+	fs.BoolVar(&o.Config.ResetAuth, "reset-auth", false, "remove all users and roles and disable authentication")
 	fs.BoolVar(&o.DryRun, "dry-run", false, "only show what would be done")
 }
 

@@ -48,7 +48,8 @@ func (o *RestoreOptions) withFixedBump(ctx context.Context, cfg restore.Config) 
 		}
 	}
 
-	f, err := snapshot.OpenContext(ctx, cfg.Path)
+	cfg.Input = &snapshot.Input{Path: cfg.Path}
+	f, err := cfg.Input.Open(ctx)
 	if err != nil {
 		return cfg, err
 	}

@@ -236,7 +236,7 @@ func nameOf(m schema.Member) string { return cmp.Or(output.Clean(m.Name), schema
 // --expect-sha256. Without that flag, nothing ensures that all members get the same snapshot. Members that
 // start with different data keep it, and etcd does not detect this.
 func (o *RestoreOptions) otherHosts(cfg restore.Config, plan *restore.Plan) []string {
-	if o.AllMembers || o.ExpectSHA256 != "" {
+	if o.AllMembers || o.Config.ExpectSHA256 != "" {
 		return nil
 	}
 	return o.commands(slices.DeleteFunc(slices.Clone(cfg.Cluster.Members), func(m membership.Member) bool { return m.Name == o.Name }), plan)
@@ -290,6 +290,6 @@ func (o *RestoreOptions) commandFor(name string, plan *restore.Plan) string {
 	bump := plan.Revision.Bump
 	return c.Flag("initial-cluster", o.initialCluster()).Flag("initial-cluster-token", plan.Token).Flag("learner", o.Learners...).
 		Flag("bump-revision", fmt.Sprint(bump)).Flag("mark-compacted=", fmt.Sprint(bump > 0)).
-		Flag("expect-sha256", plan.Snapshot.SHA256).Flag("target-version", o.TargetVersion).
-		When(o.SkipHashCheck, "skip-hash-check").When(o.Compact, "compact").When(o.KeepAlarms, "keep-alarms").When(o.ResetAuth, "reset-auth").String()
+		Flag("expect-sha256", plan.Snapshot.SHA256).Flag("target-version", o.Config.TargetVersion).
+		When(o.Config.SkipHashCheck, "skip-hash-check").When(o.Config.Compact, "compact").When(o.Config.KeepAlarms, "keep-alarms").When(o.Config.ResetAuth, "reset-auth").String()
 }

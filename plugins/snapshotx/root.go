@@ -16,7 +16,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
-	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
@@ -41,8 +40,6 @@ func Run(ctx context.Context, streams Streams, args []string) int {
 	mask, streams := secret.Guard(streams)
 	fetcher, streams := archivecmd.NewFetcher(streams)
 	defer fetcher.Close()
-	ctx = wrapping.WithUnpackedCache(ctx)
-	defer wrapping.DropUnpacked(ctx)
 
 	root := newRoot(streams, opts)
 	mask.Learn(root, args)

@@ -101,11 +101,10 @@ type SaveOptions struct {
 	File         string
 	Force        bool
 	StallTimeout time.Duration
-	From         string
+	From         snapshot.Input // --from and --skip-hash-check
 
 	BumpRevision  BumpValue
 	MarkCompacted bool
-	SkipHashCheck bool
 
 	flags   *pflag.FlagSet
 	streams Streams
@@ -114,9 +113,9 @@ type SaveOptions struct {
 // AddFlags adds the flags to fs.
 func (o *SaveOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&o.Force, "force", false, "replace FILE if it exists, after the new snapshot is verified; or set ETCDCTL_FORCE=true")
-	fs.StringVar(&o.From, "from", "", "take the snapshot from a `FILE` or from an archive, URL[@MOMENT], instead of a member")
+	fs.StringVar(&o.From.Path, "from", "", "take the snapshot from a `FILE` or from an archive, URL[@MOMENT], instead of a member")
 	o.BumpRevision.addFlags(fs, &o.MarkCompacted)
-	fs.BoolVar(&o.SkipHashCheck, "skip-hash-check", false, "with --from: accept a file without SHA-256, or with a wrong one, after checking every page")
+	fs.BoolVar(&o.From.SkipHashCheck, "skip-hash-check", false, "with --from: accept a file without SHA-256, or with a wrong one, after checking every page")
 	fs.DurationVar(&o.StallTimeout, "stall-timeout", etcdclient.DefaultStallTimeout, "fail if the member sends nothing for this long")
 	o.flags = fs
 }
@@ -126,7 +125,7 @@ func (o *SaveOptions) Validate() error {
 	if o.StallTimeout <= 0 {
 		return fmt.Errorf("--stall-timeout must be positive, not %s", o.StallTimeout)
 	}
-	if o.SkipHashCheck && o.From == "" {
+	if o.From.SkipHashCheck && o.From.Path == "" {
 		return errors.New("--skip-hash-check is for a snapshot file: give it with --from")
 	}
 	return o.BumpRevision.validate(o.MarkCompacted, o.flags != nil && o.flags.Changed("mark-compacted"))
@@ -142,7 +141,7 @@ func (o *SaveOptions) Run(ctx context.Context) error {
 		return err
 	}
 
-	if o.From != "" {
+	if o.From.Path != "" {
 		return o.saveFrom(ctx)
 	}
 
@@ -217,7 +216,7 @@ const (
 
 // target returns the file for a snapshot of the member with this ID; 0: not known.
 func (o *SaveOptions) target(member uint64) savefile.Target {
-	return savefile.Target{Path: o.File, Force: o.Force, Input: o.From, Member: member, NoDigest: true}
+	return savefile.Target{Path: o.File, Force: o.Force, Input: o.From.Path, Member: member, NoDigest: true}
 }
 
 // pipe is a destination for a snapshot that is not a file, and does not need the expected size.

@@ -31,18 +31,18 @@ func (o *SaveOptions) saveFrom(ctx context.Context) error {
 
 	reporter := o.Reporter(o.streams)
 	defer reporter.Finish()
-	if url, moment, ok := archivecmd.Named(o.From); ok {
+	if url, moment, ok := archivecmd.Named(o.From.Path); ok {
 		return o.saveArchived(ctx, url, moment, reporter)
 	}
 
-	name := (&Input{File: o.From}).name()
+	name := (&Input{File: o.From.Path}).name()
 	from := source{name: name, write: func(w *scratch.File) error { return o.copyFile(ctx, name, w, reporter) }}
-	if o.From != stdin {
+	if o.From.Path != stdin {
 		var err error
-		if o.From, err = o.Archives.File(ctx, o.From); err != nil { // a pipe
+		if o.From.Path, err = o.Archives.File(ctx, o.From.Path); err != nil { // a pipe
 			return err
 		}
-		if from.size, _, err = savefile.Measure(o.From); err != nil {
+		if from.size, _, err = savefile.Measure(o.From.Path); err != nil {
 			return err
 		}
 	}
@@ -56,7 +56,7 @@ func (o *SaveOptions) saveFrom(ctx context.Context) error {
 	}
 
 	result := saved.result(name)
-	result.JSON = savedCopyJSON{saved, saved.Revision, o.From}
+	result.JSON = savedCopyJSON{saved, saved.Revision, o.From.Path}
 	return printDone(o.Options, o.streams, "saved "+o.File, result)
 }
 
@@ -98,22 +98,22 @@ func (o *SaveOptions) copyFile(ctx context.Context, name string, w *scratch.File
 		return nil
 	}
 
-	if !o.SkipHashCheck {
+	if !o.From.SkipHashCheck {
 		return output.WithHint(f.TrailerError(sum, state), "use another snapshot; if only its SHA-256 is wrong or missing, add: --skip-hash-check")
 	}
 
 	fmt.Fprintf(o.streams.ErrOut, "warning: %s has no correct SHA-256. The new file has one, but it does not show whether bits had changed before.\n", output.Clean(name))
-	if note := evidence.LeftInLog(o.From); note != "" {
+	if note := evidence.LeftInLog(o.From.Path); note != "" {
 		fmt.Fprintf(o.streams.ErrOut, "warning: %s\n", output.Clean(note))
 	}
 	return f.CheckStructure(ctx, p)
 }
 
 func (o *SaveOptions) openFrom(ctx context.Context) (snapshot.Stream, error) {
-	if o.From == stdin {
+	if o.From.Path == stdin {
 		return snapshot.NewStream(snapshot.Interruptible(ctx, o.streams.In))
 	}
-	return snapshot.OpenStream(o.From)
+	return snapshot.OpenStream(o.From.Path)
 }
 
 // counter reports the bytes that are written to it as progress.

@@ -42,7 +42,7 @@ const (
 
 // Config specifies the snapshot and the etcd.
 type Config struct {
-	Snapshot string
+	Snapshot *snapshot.Input
 	Etcd     string // program; "": the etcd in the PATH
 	Progress restore.Progress
 }
@@ -96,7 +96,7 @@ func Run(ctx context.Context, cfg Config) (out Outcome, err error) {
 
 	data := filepath.Join(dir.Path, dataDir)
 	plan, err := restore.Run(ctx, restore.Config{
-		Path: cfg.Snapshot, Cluster: cluster, Targets: []restore.Target{{Member: member, DataDir: data}},
+		Path: cfg.Snapshot.Path, Cluster: cluster, Targets: []restore.Target{{Member: member, DataDir: data}},
 		Bump:     restore.Bump{Mode: restore.BumpBy}, // restore exactly the revision of the snapshot
 		Progress: cfg.Progress,
 
@@ -162,7 +162,7 @@ type content struct {
 
 // inspect reads the snapshot.
 func inspect(ctx context.Context, cfg Config) (c content, err error) {
-	f, err := snapshot.OpenContext(ctx, cfg.Snapshot)
+	f, err := cfg.Snapshot.Open(ctx)
 	if err != nil {
 		return c, err
 	}

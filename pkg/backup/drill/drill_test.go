@@ -36,7 +36,7 @@ func TestDrill(t *testing.T) {
 	etcd, temporary := etcdtest.Binary(t, etcdtest.V37, "etcd"), t.TempDir()
 	t.Setenv("TMPDIR", temporary)
 
-	proven, err := drill.Run(t.Context(), drill.Config{Snapshot: whole, Etcd: etcd})
+	proven, err := drill.Run(t.Context(), drill.Config{Snapshot: &snapshot.Input{Path: whole}, Etcd: etcd})
 	if err != nil || proven.Revision != etcdtest.AgedRevision+1 || proven.Keys != 1 || proven.HashKV == 0 {
 		t.Errorf("%+v, %v", proven, err)
 	}
@@ -46,13 +46,13 @@ func TestDrill(t *testing.T) {
 	kit.Must(t, err)
 	_, _, err = restore.Raise(t.Context(), file, restore.Config{Bump: restore.Bump{Mode: restore.BumpBy, By: 1000}, MarkCompacted: true})
 	kit.Must(t, err, file.Close())
-	if proven, err := drill.Run(t.Context(), drill.Config{Snapshot: raised, Etcd: etcd}); err != nil || proven.Revision != etcdtest.AgedRevision+1001 || proven.Keys != 1 {
+	if proven, err := drill.Run(t.Context(), drill.Config{Snapshot: &snapshot.Input{Path: raised}, Etcd: etcd}); err != nil || proven.Revision != etcdtest.AgedRevision+1001 || proven.Keys != 1 {
 		t.Errorf("with a raised revision: %+v, %v", proven, err)
 	}
-	if _, err := drill.Run(t.Context(), drill.Config{Snapshot: flipped, Etcd: etcd}); !errors.Is(err, snapshot.ErrCorrupt) {
+	if _, err := drill.Run(t.Context(), drill.Config{Snapshot: &snapshot.Input{Path: flipped}, Etcd: etcd}); !errors.Is(err, snapshot.ErrCorrupt) {
 		t.Errorf("with a changed value: %v", err)
 	}
-	if _, err := drill.Run(t.Context(), drill.Config{Snapshot: whole, Etcd: "/nothing"}); !errors.Is(err, drill.ErrEtcd) {
+	if _, err := drill.Run(t.Context(), drill.Config{Snapshot: &snapshot.Input{Path: whole}, Etcd: "/nothing"}); !errors.Is(err, drill.ErrEtcd) {
 		t.Errorf("without an etcd: %v", err)
 	}
 	if left, err := os.ReadDir(temporary); err != nil || len(left) > 0 {

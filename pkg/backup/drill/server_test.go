@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/backup/drill"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
@@ -24,7 +25,7 @@ import (
 // TestMain runs a drill instead of the tests if the arguments are "drill", a snapshot and an etcd.
 func TestMain(m *testing.M) {
 	if len(os.Args) == 4 && os.Args[1] == "drill" {
-		_, err := drill.Run(context.Background(), drill.Config{Snapshot: os.Args[2], Etcd: os.Args[3]})
+		_, err := drill.Run(context.Background(), drill.Config{Snapshot: &snapshot.Input{Path: os.Args[2]}, Etcd: os.Args[3]})
 		fmt.Println(err)
 		return
 	}
@@ -64,7 +65,7 @@ func script(t *testing.T, format string, args ...any) string {
 func TestAuthentication(t *testing.T) {
 	for _, version := range []etcdtest.Version{etcdtest.V34, etcdtest.V35, etcdtest.V36, etcdtest.V37} {
 		t.Run(string(version), func(t *testing.T) {
-			cfg := drill.Config{Snapshot: guardedSnapshot(t, version), Etcd: etcdtest.Binary(t, version, "etcd")}
+			cfg := drill.Config{Snapshot: &snapshot.Input{Path: guardedSnapshot(t, version)}, Etcd: etcdtest.Binary(t, version, "etcd")}
 			if proven, err := drill.Run(t.Context(), cfg); err != nil || proven.Keys != 1 || proven.Auth != drill.AuthOn {
 				t.Errorf("%+v, %v", proven, err)
 			}
@@ -99,7 +100,7 @@ func TestEtcdEndsWithDrill(t *testing.T) {
 func TestEtcdNeverAnswers(t *testing.T) {
 	need.Long(t)
 	etcd := script(t, "%s \"$@\" %s\nexit\n", etcdtest.Binary(t, etcdtest.V37, "etcd"), withoutSocket)
-	if _, err := drill.Run(t.Context(), drill.Config{Snapshot: guardedSnapshot(t, etcdtest.V37), Etcd: etcd}); !errors.Is(err, drill.ErrEtcd) || !strings.Contains(err.Error(), "has not served") {
+	if _, err := drill.Run(t.Context(), drill.Config{Snapshot: &snapshot.Input{Path: guardedSnapshot(t, etcdtest.V37)}, Etcd: etcd}); !errors.Is(err, drill.ErrEtcd) || !strings.Contains(err.Error(), "has not served") {
 		t.Errorf("%v", err)
 	}
 }

@@ -1,10 +1,8 @@
 package task
 
-import "context"
-
-// LowerPriorityUnlessUrgent is like LowerPriority, but does nothing while the cluster is down.
-func LowerPriorityUnlessUrgent(ctx context.Context) (end func()) {
-	if IsUrgent(ctx) {
+// LowerPriorityUnless is like LowerPriority, but does nothing for urgent work.
+func LowerPriorityUnless(urgent bool) (end func()) {
+	if urgent {
 		return func() {}
 	}
 	return LowerPriority()

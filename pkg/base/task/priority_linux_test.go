@@ -49,7 +49,7 @@ func TestLowerPriority(t *testing.T) {
 func TestLowerPriorityUnlessUrgent(t *testing.T) {
 	before := nicenesses(t)
 	for _, down := range []bool{false, true} {
-		end := LowerPriorityUnlessUrgent(UrgentIf(t.Context(), down))
+		end := LowerPriorityUnless(down)
 		during := nicenesses(t)
 		end()
 		want := before

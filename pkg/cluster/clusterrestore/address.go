@@ -9,16 +9,16 @@ import (
 
 // address returns the host under which the other nodes reach a member, or the node that has the snapshot. It returns ""
 // if that is not known.
-func (d *driver) address(p *Plan, n transport.Node) string {
+func (p *Plan) address(n transport.Node) string {
 	if cluster, err := p.Decision.Cluster(); err == nil {
 		for _, m := range cluster.Members {
-			if node := d.nodes[m.Name]; node != nil && node.Name() == n.Name() {
+			if node := p.Members[m.Name]; node != nil && node.Name() == n.Name() {
 				return firstHost(m.PeerURLs)
 			}
 		}
 	}
-	if d.Plane != nil && d.Source.Node != nil && d.Source.Node.Name() == n.Name() {
-		return fleet.AddressOf(d.Plane, n.Name())
+	if holder := p.Request.Source.Node; holder != nil && holder.Name() == n.Name() {
+		return fleet.AddressOf(p.Request.Plane, n.Name())
 	}
 	return ""
 }

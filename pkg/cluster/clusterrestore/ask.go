@@ -14,7 +14,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
 // Nodes are the connections to the nodes, by the names of their members.
@@ -39,48 +38,36 @@ func inOrder(failed map[string]error) (errs []error) {
 	return errs
 }
 
-// AskOptions configure how the nodes check a plan.
-type AskOptions struct {
-	Mode   string   // --data-dir-mode for new parts; "" is the mode with which an upgrade of kubeadm keeps the data directory
-	Ignore []string // preflight checks whose errors become warnings
-	// Excerpt is the part of the snapshot that the checks need, because the nodes do not have the
-	// snapshot yet. nil skips the checks that need it.
-	Excerpt *preflight.Excerpt
-	// File is the open snapshot. Only a downgrade needs it; nil: it is opened at the path in the plan.
-	File *snapshot.File
-	// Remote is a snapshot on a node, instead of Excerpt and File.
-	Remote *nodeapi.Remote
-
+// question is what each node gets besides its plan.
+type question struct {
+	nodeapi.PlanRequest
 	past *downgrade.Past
 }
 
-// Ask lets each node create its part of the plan, or check that an existing part is still
+// Check lets each node create its part of the plan, or check that an existing part is still
 // valid, and run the preflight checks. The results are added to the plan. Nothing is changed
 // on the nodes. The error contains the errors of all nodes.
-func (p *Plan) Ask(ctx context.Context, nodes Nodes, o AskOptions) error {
-	if err := p.reaches(nodes); err != nil {
+func (p *Plan) Check(ctx context.Context) error {
+	if err := p.checkReached(); err != nil {
+		return err
+	}
+	excerpt, past, err := p.Request.Source.excerpts(ctx, p.Decision.Downgrade != "")
+	if err != nil {
 		return err
 	}
 
-	var err error
-	if o.Remote != nil {
-		o.Excerpt = o.Remote.Excerpt
-		o.past = o.Remote.Past
-	} else if o.past, err = p.readPast(ctx, o.File); err != nil {
-		return err
-	}
-
+	q := question{nodeapi.PlanRequest{Excerpt: excerpt, Ignore: p.Request.Ignore, Mode: p.Request.Mode}, past}
 	fresh := slices.DeleteFunc(p.Names(), func(name string) bool { return p.Nodes[name].Mode != "" })
 	p.Checks = map[string]*preflight.Report{}
-	failed := p.ask(ctx, nodes, p.Names(), o)
+	failed := p.ask(ctx, p.Names(), q)
 
-	if others := p.mustSwap(fresh); o.Mode == "" && len(others) > 0 {
-		o.Mode = string(noderun.ModeSwap)
+	if others := p.mustSwap(fresh); q.Mode == "" && len(others) > 0 {
+		q.Mode = string(noderun.ModeSwap)
 		for _, name := range others {
 			delete(failed, name)
 			p.Nodes[name] = noderun.Part{}
 		}
-		maps.Copy(failed, p.ask(ctx, nodes, others, o))
+		maps.Copy(failed, p.ask(ctx, others, q))
 	}
 
 	if err := ctx.Err(); err != nil {
@@ -110,23 +97,24 @@ func (p *Plan) mustSwap(fresh []string) (others []string) {
 }
 
 // ask lets nodes create or check their parts, and adds the results to the plan.
-func (p *Plan) ask(ctx context.Context, nodes Nodes, names []string, o AskOptions) map[string]error {
+func (p *Plan) ask(ctx context.Context, names []string, q question) map[string]error {
 	var mu sync.Mutex
 	return each(names, func(name string) error {
 		mu.Lock()
 		plan := p.node(name)
 		mu.Unlock()
-		plan.Past = o.past
+		plan.Past = q.past
 		text, err := plan.Encode()
 		if err != nil {
 			return err
 		}
 
-		request := nodeapi.PlanRequest{Text: text, Excerpt: o.Excerpt, Ignore: o.Ignore}
-		if plan.Node.Mode == "" {
-			request.Mode = o.Mode
+		request := q.PlanRequest
+		request.Text = text
+		if plan.Node.Mode != "" { // the part exists
+			request.Mode = ""
 		}
-		found, err := nodeapi.On(nodes[name]).Plan(ctx, request)
+		found, err := nodeapi.On(p.Members[name]).Plan(ctx, request)
 
 		mu.Lock()
 		defer mu.Unlock()
@@ -143,10 +131,10 @@ func (p *Plan) ask(ctx context.Context, nodes Nodes, names []string, o AskOption
 	})
 }
 
-// reaches checks that there is a connection to each node of the plan.
-func (p *Plan) reaches(nodes Nodes) error {
+// checkReached checks that there is a connection to each node of the plan.
+func (p *Plan) checkReached() error {
 	for _, name := range p.Names() {
-		if nodes[name] == nil {
+		if p.Members[name] == nil {
 			return hint.New(fmt.Errorf("%w: cannot reach %s", ErrNodes, name), "make a new plan without it: --exclude-node %s", name)
 		}
 	}

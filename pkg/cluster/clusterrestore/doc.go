@@ -1,6 +1,7 @@
 // Package clusterrestore restores the etcd of a whole control plane from one workstation.
 //
-// A Plan contains one decision for all nodes, and a part for each node. Restore carries it out:
+// A Request, with the snapshot as its Source, leads to a Plan. That has one decision for all nodes, and a part for each
+// node. Plan.Run carries it out:
 //
 //	upload   the snapshot and the plan are copied to all nodes
 //	stage    a detached process is started on each node. It writes the new data directory,

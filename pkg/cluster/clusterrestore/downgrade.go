@@ -2,13 +2,11 @@ package clusterrestore
 
 import (
 	"cmp"
-	"context"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/host/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
 // Kubelets contains the kubelets that are newer than the API servers after a downgrade. The restore does not change them.
@@ -22,20 +20,6 @@ type Kubelet struct {
 	Node    string `json:"node"`
 	Version string `json:"version"`
 	OS      string `json:"os"`
-}
-
-// readPast returns what the nodes need to know about the snapshot to plan a downgrade, or nil for other restores.
-func (p *Plan) readPast(ctx context.Context, f *snapshot.File) (_ *downgrade.Past, err error) {
-	if p.Decision.Downgrade == "" {
-		return nil, nil
-	}
-	if f == nil {
-		if f, err = snapshot.OpenContext(ctx, p.Decision.Snapshot.Path); err != nil {
-			return nil, err
-		}
-		defer f.Close()
-	}
-	return downgrade.Read(ctx, f)
 }
 
 // settleVersions completes the decision after all nodes have found their manifests: the data is written for the oldest

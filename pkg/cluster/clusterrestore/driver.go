@@ -10,29 +10,16 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
-	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
-	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
 // Options configure how a plan is carried out.
 type Options struct {
-	Ignore []string // preflight checks whose errors become warnings
-
-	Source fleet.UploadSource // the snapshot, which may be on a node; if not set, the path in the plan
-
 	settings.Settings
 	Reach time.Duration // how long a node may be silent before the nodes get the signal to continue
-
-	// Plane is the survey from which the plan was made, and File is the open snapshot. If both show that the run stops all
-	// controllers, their leases are released. Both may be nil.
-	Plane  *topology.ControlPlane
-	File   *snapshot.File
-	Remote *nodeapi.Remote // instead of File
 
 	Progress Progress
 	Hooks    Hooks
@@ -111,13 +98,8 @@ func (d *driver) fire(ctx context.Context, when string) error {
 
 // upload sends the snapshot and the nodes' plans to the nodes, and creates the jobs with the paths on the nodes. Nodes
 // without an etcd do not get the snapshot.
-func (d *driver) upload(ctx context.Context, p *Plan) error {
+func (d *driver) upload(ctx context.Context, p *Plan, source fleet.UploadSource) error {
 	d.Progress.Phase("upload")
-	snapshot, err := d.snapshot(ctx, p)
-	if err != nil {
-		return err
-	}
-
 	temp, err := scratch.New("")
 	if err != nil {
 		return err
@@ -126,10 +108,10 @@ func (d *driver) upload(ctx context.Context, p *Plan) error {
 
 	var reading sync.WaitGroup
 	defer reading.Wait()
-	reading.Go(func() { d.release = p.leaseRelease(ctx, &d.Options) })
+	reading.Go(func() { d.release = p.leaseRelease(ctx) })
 
-	paths, err := fleet.Distribute(ctx, d.receivers(p), snapshot, fleet.DistributeOptions{
-		Address: func(n transport.Node) string { return d.address(p, n) }, Progress: d.Progress, Warn: d.Progress.Warn,
+	paths, err := fleet.Distribute(ctx, d.receivers(p), source, fleet.DistributeOptions{
+		Address: p.address, Progress: d.Progress, Warn: d.Progress.Warn,
 	})
 	if err != nil {
 		return err
@@ -142,7 +124,8 @@ func (d *driver) upload(ctx context.Context, p *Plan) error {
 			return err
 		}
 
-		job := nodeapi.Restore{Snapshot: paths[name], Ignore: d.Ignore, Settings: d.Settings, Urgent: task.IsUrgent(ctx)}
+		plan.Urgent = p.Urgent
+		job := nodeapi.Restore{Snapshot: paths[name], Ignore: p.Request.Ignore, Settings: d.Settings}
 		if job.Plan, err = transport.Send(ctx, d.nodes[name], plan, nil); err != nil {
 			return err
 		}
@@ -150,7 +133,7 @@ func (d *driver) upload(ctx context.Context, p *Plan) error {
 		mu.Lock()
 		defer mu.Unlock()
 		d.jobs[name] = job.Job(jobName(d.run))
-		d.checks[name] = nodeapi.PlanRequest{Plan: job.Plan, Snapshot: job.Snapshot, Ignore: d.Ignore}
+		d.checks[name] = nodeapi.PlanRequest{Plan: job.Plan, Snapshot: job.Snapshot, Ignore: p.Request.Ignore}
 		return nil
 	})
 	return errors.Join(inOrder(failed)...)
@@ -165,16 +148,6 @@ func (d *driver) receivers(p *Plan) Nodes {
 		}
 	}
 	return nodes
-}
-
-// snapshot returns the file to be sent. If it has changed since its SHA-256 was computed, the nodes
-// report another SHA-256.
-func (d *driver) snapshot(ctx context.Context, p *Plan) (fleet.UploadSource, error) {
-	if d.Source.File.Path != "" {
-		return d.Source, nil
-	}
-	file, err := transport.OpenFile(ctx, p.Decision.Snapshot.Path)
-	return fleet.UploadSource{File: file}, err
 }
 
 // writePlan writes the plan of a node to a temporary file, for transport.Send.

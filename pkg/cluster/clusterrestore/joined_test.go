@@ -30,7 +30,7 @@ func TestJoinedLater(t *testing.T) {
 	kit.Must(t, fixture.Write(file, o))
 	r := reports()["cp1"]
 	r.Data.Members = nil
-	request := clusterrestore.Request{File: openFile(t, file), Nodes: map[string]topology.Report{"cp1": r}, Now: time.Now()}
+	request := clusterrestore.Request{Source: openSource(t, file), Nodes: map[string]topology.Report{"cp1": r}, Now: time.Now()}
 	_, err := clusterrestore.Make(t.Context(), request)
 	if !errors.Is(err, preflight.ErrTwoQuorums) || !strings.Contains(err.Error(), "cp2, cp3") || strings.Contains(hint.Of(err), "--assert-destroyed") {
 		t.Errorf("%v; %s", err, hint.Of(err))
@@ -40,11 +40,11 @@ func TestJoinedLater(t *testing.T) {
 	kit.Must(t, err)
 }
 
-// openFile opens a snapshot until the end of the test.
-func openFile(t *testing.T, path string) *snapshot.File {
+// openSource opens a snapshot until the end of the test.
+func openSource(t testing.TB, path string) *clusterrestore.Source {
 	t.Helper()
-	file, err := snapshot.OpenContext(t.Context(), path)
-	kit.Must(t, err)
-	t.Cleanup(func() { file.Close() })
-	return file
+	source := clusterrestore.NewSource(snapshot.Input{Path: path}, nil)
+	t.Cleanup(source.Close)
+	kit.Must(t, source.Open(t.Context(), nil))
+	return source
 }

@@ -32,23 +32,24 @@ func leaseDuration(plane *topology.ControlPlane) time.Duration {
 }
 
 // leaseRelease returns the release for this plan. It is empty if a controller may keep running.
-func (p *Plan) leaseRelease(ctx context.Context, o *Options) leaseRelease {
-	if o.Plane == nil {
+func (p *Plan) leaseRelease(ctx context.Context) leaseRelease {
+	plane := p.Request.Plane
+	if plane == nil {
 		return leaseRelease{}
 	}
 
 	r := leaseRelease{to: p.controllerHosts(), after: p.clientHosts()}
 	switch {
-	case p.knowsAllHosts(o.Plane):
+	case p.knowsAllHosts(plane):
 	case len(p.Decision.Old) == 0 && len(p.clientHosts()) == 0:
 		// No member has data, so a host that has joined after the snapshot would be unknown. Its controllers cannot have
 		// renewed their leases since the survey, because the old cluster has no quorum.
-		r.notBefore = surveyEnd(o.Plane).Add(leaseDuration(o.Plane))
+		r.notBefore = surveyEnd(plane).Add(leaseDuration(plane))
 	default:
 		return leaseRelease{}
 	}
 
-	if !p.stopsKnownControllers(ctx, o) {
+	if !p.stopsKnownControllers(ctx) {
 		return leaseRelease{}
 	}
 	return r
@@ -66,7 +67,7 @@ func surveyEnd(plane *topology.ControlPlane) time.Time {
 
 // stopsKnownControllers reports whether the plan stops the controller manager and the scheduler on every host in the survey
 // and in the snapshot. It returns false if that is not known.
-func (p *Plan) stopsKnownControllers(ctx context.Context, o *Options) bool {
+func (p *Plan) stopsKnownControllers(ctx context.Context) bool {
 	if len(p.Excluded) > 0 || len(p.Decision.LeftOut()) > 0 {
 		return false
 	}
@@ -77,15 +78,15 @@ func (p *Plan) stopsKnownControllers(ctx context.Context, o *Options) bool {
 	}
 
 	var words []string
-	for _, n := range o.Plane.Nodes {
+	for _, n := range p.Request.Plane.Nodes {
 		if n.Report == nil {
 			return false
 		}
 		words = append(append(words, n.Name, n.Host, n.Report.Hostname, n.Report.Etcd.Name), n.Report.Etcd.PeerURLs...)
 	}
 
-	inSnapshot, known := o.machinesInSnapshot(ctx)
-	return known && len(contents.MachinesLeft(inSnapshot, words)) == 0
+	inSnapshot, err := p.Request.Source.machines(ctx)
+	return err == nil && len(contents.MachinesLeft(inSnapshot, words)) == 0
 }
 
 // mayMiss reports whether a node with an API server lacks a controller, which may then be started in a way that the run

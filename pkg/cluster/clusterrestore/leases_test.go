@@ -14,7 +14,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
@@ -51,12 +50,8 @@ func (s *scene) runs(name string, all ...string) {
 func (s *scene) options(t *testing.T) clusterrestore.Options {
 	path := filepath.Join(t.TempDir(), "snapshot.db")
 	kit.Must(t, fixture.Write(path, fixture.Options{Keys: 10, Bytes: 10_000, Also: []fixture.Value{{Key: "/registry/masterleases/" + s.server, Value: []byte("x")}}}))
-	file, err := snapshot.OpenContext(t.Context(), path)
-	kit.Must(t, err)
-	t.Cleanup(func() { file.Close() })
-	o := testOptions(&progress{})
-	o.Plane, o.File = s.plane, file
-	return o
+	s.Request = clusterrestore.Request{Source: openSource(t, path), Plane: s.plane}
+	return testOptions(&progress{})
 }
 
 // The nodes may release the leases only if every controller is known, and is stopped by the run.
@@ -85,7 +80,7 @@ func TestRelease(t *testing.T) {
 		o := s.options(t)
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld("cp1", "cp2", "cp3")
-			_, err := clusterrestore.Restore(t.Context(), s.Plan, w.byName(), o)
+			_, err := runPlan(t.Context(), s.Plan, w.byName(), o)
 			kit.Must(t, err)
 			for _, n := range w.nodes {
 				if got := n.words[string(journal.Release)]; got != tc.want {
@@ -115,7 +110,7 @@ func TestReleaseAwaitsUnknownHosts(t *testing.T) {
 					early = w.node("cp1").words[string(journal.Release)]
 				}
 			})
-			_, err := clusterrestore.Restore(t.Context(), s.Plan, w.byName(), o)
+			_, err := runPlan(t.Context(), s.Plan, w.byName(), o)
 			kit.Must(t, err)
 			if late := w.node("cp1").words[string(journal.Release)]; early || !late {
 				t.Errorf("released before the leases have expired: %t; afterwards: %t", early, late)
@@ -146,7 +141,7 @@ func TestReleaseAwaitsClients(t *testing.T) {
 				t.Error("cp1 has the signal while cp3 is stopping")
 			}
 		})}
-		_, err := clusterrestore.Restore(t.Context(), s.Plan, w.byName(), o)
+		_, err := runPlan(t.Context(), s.Plan, w.byName(), o)
 		kit.Must(t, err)
 	})
 }
@@ -161,7 +156,7 @@ func TestNoWaits(t *testing.T) {
 		o := testOptions(&progress{})
 		var watching time.Time
 		o.Progress = &phases{Progress: o.Progress, on: func(string) { watching = time.Now() }}
-		_, err := clusterrestore.Restore(t.Context(), plan, w.byName(), o)
+		_, err := runPlan(t.Context(), plan, w.byName(), o)
 		kit.Must(t, err)
 		if got, want := watching.Sub(begun), took+took/4; got != want {
 			t.Errorf("the watch began after %s, want %s", got, want)

@@ -13,37 +13,15 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
-	"github.com/etcd-restore/etcd-restore/pkg/kube/contents"
-	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
-	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
-// Request contains the user's choices for a restore, and the reports about the control plane.
-type Request struct {
-	File          *snapshot.File  // the open snapshot
-	Remote        *nodeapi.Remote // a snapshot on a node, instead of File
-	SkipHashCheck bool
-	Nodes         map[string]topology.Report // nodes to restore, by the names of their members
-	Others        []topology.Report          // reports of nodes that are not restored, but know the old cluster
-	Excluded      []string                   // names of nodes that are not restored
-	Destroyed     []string                   // old members that the user asserts will never run again
-	Split         *topology.Split            // nil unless the nodes have the data of several clusters
-	Downgrade     bool                       // the manifests return to the version of the snapshot
-	ManifestsOf   string                     // ID of an earlier restore: the manifests that it has replaced return
-	Now           time.Time
-	// Rejoin returns the command with which a node can rejoin later, with the flags that are
-	// needed to connect to the nodes. nil: no flags are needed.
-	Rejoin func(node string) string
-}
-
-// Make creates a plan with the decision for all nodes. The parts of the nodes are empty until Ask
+// Make creates a plan with the decision for all nodes. The parts of the nodes are empty until Check
 // lets the nodes create them. Make reads the snapshot and changes nothing.
 func Make(ctx context.Context, req Request) (*Plan, error) {
 	if len(req.Nodes) == 0 {
@@ -67,15 +45,19 @@ func Make(ctx context.Context, req Request) (*Plan, error) {
 		return nil, err
 	}
 
-	var marked safety.RoutineNotes
-	d, notes, err := req.decide(ctx, noderestore.Basis{
-		SkipHashCheck: req.SkipHashCheck, InitialCluster: initial,
+	decided, err := req.Source.decide(ctx, noderestore.Basis{
+		Name: req.Source.Name, ReadElsewhere: req.Source.OnNode(), InitialCluster: initial,
 		Seen: req.evidence(), Old: req.oldVoters(), Destroyed: slices.Sorted(slices.Values(req.Destroyed)),
-		TargetVersion: version, Downgrade: req.Downgrade, ManifestsOf: req.ManifestsOf, Now: req.Now, Routine: &marked,
+		TargetVersion: version, Downgrade: req.Downgrade, ManifestsOf: req.ManifestsOf, Now: req.Now,
 	})
 	if err != nil {
 		return nil, err
 	}
+
+	d := decided.Decision
+	d.RollbackOf = req.RollbackOf
+	restoredByHand := req.Split != nil || req.WasSplit
+	d.AdoptsPath = restoredByHand && haveOnePath(req.Nodes)
 	d.StartedEmpty = d.Proof.Highest > d.Proof.Snapshot && req.highestStartedEmpty()
 	if req.Split != nil {
 		d.OldClusters = req.Split.Clusters
@@ -84,7 +66,8 @@ func Make(ctx context.Context, req Request) (*Plan, error) {
 	p := &Plan{
 		APIVersion: APIVersion, Kind: Kind, Created: req.Now.UTC().Truncate(time.Second), Decision: d,
 		Nodes: map[string]noderun.Part{}, Excluded: append([]string{}, req.Excluded...),
-		Versions: map[string]string{}, Notes: append([]string{}, notes...), Routine: req.routineNotes(&d, marked),
+		Versions: map[string]string{}, Notes: append([]string{}, decided.Notes...), Routine: req.routineNotes(&d, decided.Routine),
+		Request: req,
 	}
 	for name, r := range req.Nodes {
 		p.Nodes[name] = noderun.Part{}
@@ -278,10 +261,10 @@ type configuration struct {
 func (req *Request) inSnapshot(ctx context.Context) ([]schema.Member, error) {
 	listing := req.withMembers()
 	if len(listing) == 0 {
-		return req.snapshotMembers(ctx)
+		return req.Source.members(ctx)
 	}
 
-	members, revision, err := req.snapshotList()
+	members, revision, err := req.Source.memberList()
 	if err != nil {
 		return nil, err
 	}
@@ -291,24 +274,6 @@ func (req *Request) inSnapshot(ctx context.Context) ([]schema.Member, error) {
 		return nil, nil
 	}
 	return members, nil
-}
-
-// snapshotMembers returns the members in the snapshot, including those that only Kubernetes lists.
-func (req *Request) snapshotMembers(ctx context.Context) ([]schema.Member, error) {
-	if req.Remote != nil {
-		return req.Remote.Members, nil
-	}
-	return contents.Members(ctx, req.File)
-}
-
-// snapshotList returns etcd's own member list in the snapshot, and the revision of its last change.
-func (req *Request) snapshotList() ([]schema.Member, int64, error) {
-	if r := req.Remote; r != nil {
-		unlisted := func(m schema.Member) bool { return m.ID == 0 }
-		return slices.DeleteFunc(slices.Clone(r.Members), unlisted), r.Revision, nil
-	}
-	s, err := evidence.Of(req.File)
-	return s.Members, s.Changed(), err
 }
 
 // withMembers returns the reports that list members of the old cluster.

@@ -42,7 +42,7 @@ func TestHintAfterInterrupt(t *testing.T) {
 					ctx, stop := context.WithCancel(t.Context())
 					defer stop()
 
-					_, err := clusterrestore.Restore(ctx, plan, connect(w, tc.inPods...), testOptions(&progress{on: at("cp2", step, stop)}))
+					_, err := runPlan(ctx, plan, connect(w, tc.inPods...), testOptions(&progress{on: at("cp2", step, stop)}))
 					if got := hint.Of(err); !strings.HasSuffix(got, tc.when+commands) {
 						t.Errorf("%v: the hint is %q", err, got)
 					}
@@ -66,7 +66,7 @@ func TestHintWithoutServer(t *testing.T) {
 			}
 		})}
 
-		_, err := clusterrestore.Restore(t.Context(), plan, connect(w, names...), testOptions(p))
+		_, err := runPlan(t.Context(), plan, connect(w, names...), testOptions(p))
 		if !errors.Is(err, workflow.ErrStuck) {
 			t.Fatalf("error %v", err)
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 )
 
-// Warnings returns the notes that leave the user something to decide or to do. Call it after Ask, because a check may
+// Warnings returns the notes that leave the user something to decide or to do. Call it after Check, because a check may
 // show that the snapshot is from this cluster.
 func (p *Plan) Warnings() []string {
 	own := p.Decision.RollbackOf != "" || p.originChecked()

@@ -55,7 +55,7 @@ func TestUnlistedMember(t *testing.T) {
 			}
 			nodes["cp1"] = first
 
-			made, err := clusterrestore.Make(t.Context(), clusterrestore.Request{File: openFile(t, file), Nodes: nodes, Now: time.Now()})
+			made, err := clusterrestore.Make(t.Context(), clusterrestore.Request{Source: openSource(t, file), Nodes: nodes, Now: time.Now()})
 			kit.Must(t, err)
 			made.Decision.RollbackOf = tc.rollbackOf
 			made.Checks = map[string]*preflight.Report{"cp1": {Results: []preflight.Result{{Check: "SnapshotOrigin", Severity: tc.origin}}}}

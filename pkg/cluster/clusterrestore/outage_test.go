@@ -83,7 +83,7 @@ func (l *link) restore(t *testing.T, plan *clusterrestore.Plan) {
 	for _, n := range l.nodes {
 		nodes[n.name] = linked{n, l}
 	}
-	_, err := clusterrestore.Restore(t.Context(), plan, nodes, testOptions(&progress{}))
+	_, err := runPlan(t.Context(), plan, nodes, testOptions(&progress{}))
 	if err != nil && l.length < transport.OutageLimit {
 		t.Errorf("point %d: %v", l.at, err)
 	}

@@ -41,6 +41,12 @@ type Plan struct {
 	// Checks are the results of the checks on each node when the plan was made. A run
 	// checks again.
 	Checks map[string]*preflight.Report `json:"preflight,omitempty"`
+
+	// These fields are not stored. SurveyAndPlan also sets them in a plan from a file.
+	Request   Request `json:"-"` // has the source, and the survey before the restore
+	Members   Nodes   `json:"-"`
+	Urgent    bool    `json:"-"` // see IsUrgent
+	Divergent bool    `json:"-"` // the snapshot has the highest revision, but the members have different data
 }
 
 // Loss describes the changes after the snapshot, which are lost.
@@ -132,7 +138,7 @@ func (p *Plan) node(name string) *noderestore.Plan {
 func (p *Plan) ID() string { return p.Decision.ID }
 
 // CheckUnchanged checks that an earlier plan still matches the present state of the control
-// plane. Ask compares the parts of the nodes, on the nodes.
+// plane. Check compares the parts of the nodes, on the nodes.
 func (p *Plan) CheckUnchanged(req Request) error {
 	req.Destroyed = p.Decision.Destroyed
 	if names := req.names(); !slices.Equal(names, p.Names()) {

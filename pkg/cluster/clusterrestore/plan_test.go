@@ -187,7 +187,8 @@ func TestAskForOneMode(t *testing.T) {
 		for _, name := range p.Names() {
 			p.Nodes[name] = noderun.Part{}
 		}
-		if err := p.Ask(t.Context(), w.byName(), clusterrestore.AskOptions{}); err != nil {
+		p.Members = w.byName()
+		if err := p.Check(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		for name, part := range p.Nodes {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
@@ -20,21 +21,26 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
-// Restore carries out a plan that Ask has completed. Until the nodes get the signal to continue, a
+// Run carries out a plan that Check has completed. Until the nodes get the signal to continue, a
 // failure or the end of ctx undoes everything, and the error is ErrNothingStopped. After that, the
 // end of ctx only ends the watching, with ErrLeft.
-func Restore(ctx context.Context, p *Plan, nodes Nodes, o Options) (*Result, error) {
-	if err := p.reaches(nodes); err != nil {
+func (p *Plan) Run(ctx context.Context, o Options) (*Result, error) {
+	if err := p.checkReached(); err != nil {
+		return nil, err
+	}
+	source, err := p.Request.Source.ForUpload(ctx, p.Urgent)
+	if err != nil {
 		return nil, err
 	}
 
-	d := newDriver(p.ID(), nodes, p.Names(), o)
+	o.Urgent = p.Urgent
+	d := newDriver(p.ID(), p.Members, p.Names(), o)
 	d.downgrade = p.Decision.Downgrade
 	d.excluded = p.Excluded
 
 	watching, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
-	if err := d.prepare(ctx, watching, p); err != nil {
+	if err := d.prepare(ctx, watching, p, source); err != nil {
 		return d.giveUp(ctx, err)
 	}
 	if err := d.tellGo(ctx); err != nil {
@@ -44,11 +50,11 @@ func Restore(ctx context.Context, p *Plan, nodes Nodes, o Options) (*Result, err
 }
 
 // prepare does everything that is possible while the cluster serves.
-func (d *driver) prepare(ctx, watching context.Context, p *Plan) error {
+func (d *driver) prepare(ctx, watching context.Context, p *Plan, source fleet.UploadSource) error {
 	if err := d.fire(ctx, "before-stage"); err != nil {
 		return err
 	}
-	if err := d.upload(ctx, p); err != nil {
+	if err := d.upload(ctx, p, source); err != nil {
 		return err
 	}
 
@@ -114,7 +120,7 @@ func (d *driver) damagedUpload(ctx context.Context) error {
 		if d.Status[name].Error == "" || path == "" {
 			continue
 		}
-		_, err := nodeapi.On(d.nodes[name]).Describe(ctx, nodeapi.DescribeRequest{Path: path, SkipHashCheck: true})
+		_, err := nodeapi.On(d.nodes[name]).Describe(ctx, nodeapi.DescribeRequest{Snapshot: snapshot.Input{Path: path, SkipHashCheck: true}})
 		if errors.Is(err, snapshot.ErrCorrupt) {
 			return hint.New(err, "the file has changed on %s: check its disk and memory with dmesg, then %s", name, hint.Again())
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
@@ -82,7 +83,7 @@ func TestRestore(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld("cp1", "cp2", "cp3")
 				tc.set(w)
-				_, err := clusterrestore.Restore(t.Context(), plan, w.byName(), testOptions(&progress{}))
+				_, err := runPlan(t.Context(), plan, w.byName(), testOptions(&progress{}))
 				if !errors.Is(err, tc.want) || err != nil && !strings.Contains(err.Error(), tc.says) {
 					t.Errorf("error %v, want %v", err, tc.want)
 				}
@@ -121,7 +122,7 @@ func TestConnectionLost(t *testing.T) {
 					w.node("cp2").Cut()
 					time.AfterFunc(10*time.Second, w.node("cp2").Mend)
 				})
-				r, err := clusterrestore.Restore(t.Context(), plan, w.byName(), testOptions(p))
+				r, err := runPlan(t.Context(), plan, w.byName(), testOptions(p))
 				if err != nil || w.outcomes() != allComplete {
 					t.Errorf("nodes are %s: %v", w.outcomes(), err)
 				}
@@ -147,7 +148,7 @@ func TestAllLost(t *testing.T) {
 				time.AfterFunc(3*time.Minute+time.Duration(i)*50*time.Second, n.Mend)
 			}
 		})
-		if _, err := clusterrestore.Restore(t.Context(), plan, w.byName(), testOptions(p)); err != nil || w.outcomes() != allComplete {
+		if _, err := runPlan(t.Context(), plan, w.byName(), testOptions(p)); err != nil || w.outcomes() != allComplete {
 			t.Errorf("nodes are %s: %v", w.outcomes(), err)
 		}
 	})
@@ -172,7 +173,7 @@ func TestServerIsSlow(t *testing.T) {
 			server.Cut()
 			time.AfterFunc(5*time.Minute, server.Mend)
 		})
-		if _, err := clusterrestore.Restore(t.Context(), plan, nodes, testOptions(p)); err != nil || w.outcomes() != allComplete {
+		if _, err := runPlan(t.Context(), plan, nodes, testOptions(p)); err != nil || w.outcomes() != allComplete {
 			t.Errorf("nodes are %s: %v", w.outcomes(), err)
 		}
 	})
@@ -187,7 +188,7 @@ func TestLostForGood(t *testing.T) {
 		p := &progress{}
 		p.on = at("cp2", "verify/ready", func() { w.node("cp2").Cut() })
 		begun := time.Now()
-		_, err := clusterrestore.Restore(t.Context(), plan, w.byName(), testOptions(p))
+		_, err := runPlan(t.Context(), plan, w.byName(), testOptions(p))
 		if !errors.Is(err, workflow.ErrStuck) || !strings.Contains(err.Error(), "cp2 is unfinished at verify/ready, and not responding") {
 			t.Errorf("error %v", err)
 		}
@@ -214,7 +215,7 @@ func TestLastNeedsPerson(t *testing.T) {
 			w.node("cp3").Cut()
 		})
 		begun := time.Now()
-		if _, err := clusterrestore.Restore(t.Context(), plan, w.byName(), testOptions(p)); !errors.Is(err, workflow.ErrStuck) {
+		if _, err := runPlan(t.Context(), plan, w.byName(), testOptions(p)); !errors.Is(err, workflow.ErrStuck) {
 			t.Errorf("error %v", err)
 		}
 		if took := time.Since(begun); took > 5*time.Minute {
@@ -244,7 +245,7 @@ func TestInterrupt(t *testing.T) {
 				ctx, stop := context.WithCancel(t.Context())
 				defer stop()
 				p := &progress{on: at(tc.node, tc.step, stop)}
-				_, err := clusterrestore.Restore(ctx, plan, w.byName(), testOptions(p))
+				_, err := runPlan(ctx, plan, w.byName(), testOptions(p))
 				if !errors.Is(err, tc.want) || !errors.Is(err, context.Canceled) {
 					t.Errorf("error %v, want %v", err, tc.want)
 				}
@@ -270,7 +271,7 @@ func TestInterruptWhileItStarts(t *testing.T) {
 		ctx, stop := context.WithTimeoutCause(t.Context(), time.Second, nil)
 		defer stop()
 		begun := time.Now()
-		_, err := clusterrestore.Restore(ctx, plan, w.byName(), testOptions(&progress{}))
+		_, err := runPlan(ctx, plan, w.byName(), testOptions(&progress{}))
 		if took := time.Since(begun); !errors.Is(err, clusterrestore.ErrNothingStopped) || strings.Contains(hint.Of(err), "could not be reached") || took > 10*time.Second {
 			t.Errorf("after %s: %v (%s)", took, err, hint.Of(err))
 		}
@@ -306,7 +307,7 @@ func TestRefused(t *testing.T) {
 					}
 				})
 				begun := time.Now()
-				_, err := clusterrestore.Restore(t.Context(), plan, w.byName(), testOptions(p))
+				_, err := runPlan(t.Context(), plan, w.byName(), testOptions(p))
 				if !errors.Is(err, tc.want) || time.Since(begun) > 5*time.Minute {
 					t.Errorf("after %s: %v", time.Since(begun), err)
 				}
@@ -348,7 +349,7 @@ func TestHooks(t *testing.T) {
 				o := testOptions(&progress{})
 				h := &hooks{fail: fail}
 				o.Hooks = h
-				_, err := clusterrestore.Restore(t.Context(), plan, w.byName(), o)
+				_, err := runPlan(t.Context(), plan, w.byName(), o)
 				if !errors.Is(err, want) {
 					t.Errorf("error %v, want %v", err, want)
 				}
@@ -382,7 +383,7 @@ func TestFewerPhases(t *testing.T) {
 		o := testOptions(&progress{})
 		h := &hooks{}
 		o.Hooks = h
-		if _, err := clusterrestore.Restore(t.Context(), plan, w.byName(), o); err != nil {
+		if _, err := runPlan(t.Context(), plan, w.byName(), o); err != nil {
 			t.Fatal(err)
 		}
 		var all []string
@@ -403,7 +404,7 @@ func TestSnapshotOnlyForMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld("cp1", "cp2", "cp3")
 		w.node("cp3").lacks = []string{"cutover"}
-		if _, err := clusterrestore.Restore(t.Context(), plan, w.byName(), testOptions(&progress{})); err != nil {
+		if _, err := runPlan(t.Context(), plan, w.byName(), testOptions(&progress{})); err != nil {
 			t.Fatal(err)
 		}
 		for _, n := range w.nodes {
@@ -416,6 +417,26 @@ func TestSnapshotOnlyForMembers(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The nodes keep their priority for the transfers and for staging only if the plan is urgent.
+func TestUrgency(t *testing.T) {
+	t.Parallel()
+	plan := testPlan(t)
+	for _, urgent := range []bool{false, true} {
+		plan.Urgent = urgent
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld("cp1", "cp2", "cp3")
+			_, err := runPlan(t.Context(), plan, w.byName(), testOptions(&progress{}))
+			kit.Must(t, err)
+			for _, n := range w.nodes {
+				job := strings.Join(n.jobs[0].Args, " ")
+				if n.lowPriority == urgent || strings.Contains(job, `"Urgent":true`) != urgent {
+					t.Errorf("urgent: %t; %s has received with a low priority: %t, and runs %s", urgent, n.name, n.lowPriority, job)
+				}
+			}
+		})
+	}
 }
 
 // If no run was created on a node, for example because another workstation was faster, the restore does not wait for
@@ -444,7 +465,7 @@ func TestNoRun(t *testing.T) {
 				w := newWorld("cp1", "cp2", "cp3")
 				tc.set(w)
 				begun := time.Now()
-				_, err := clusterrestore.Restore(t.Context(), plan, w.byName(), testOptions(&progress{}))
+				_, err := runPlan(t.Context(), plan, w.byName(), testOptions(&progress{}))
 				if !errors.Is(err, clusterrestore.ErrNothingStopped) || !strings.Contains(err.Error(), tc.says) {
 					t.Errorf("error %v, want %q", err, tc.says)
 				}

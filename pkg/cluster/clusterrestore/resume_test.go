@@ -41,7 +41,7 @@ func (w *world) begin(t *testing.T, plan *clusterrestore.Plan, node, step string
 				runtime.Goexit()
 			}
 		}
-		_, _ = clusterrestore.Restore(context.Background(), plan, w.byName(), testOptions(p))
+		_, _ = runPlan(context.Background(), plan, w.byName(), testOptions(p))
 	}()
 	<-gone
 }
@@ -99,7 +99,7 @@ func TestResumeAfterFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld("cp1", "cp2", "cp3")
 		w.node("cp2").fail["verify/ready"] = "webhook"
-		if _, err := clusterrestore.Restore(t.Context(), plan, w.byName(), testOptions(&progress{})); !errors.Is(err, workflow.ErrStuck) {
+		if _, err := runPlan(t.Context(), plan, w.byName(), testOptions(&progress{})); !errors.Is(err, workflow.ErrStuck) {
 			t.Fatal(err)
 		}
 		for _, mended := range []bool{false, true} {
@@ -131,7 +131,7 @@ func TestFind(t *testing.T) {
 		if _, _, err := clusterrestore.Find(t.Context(), w.list(), ""); !errors.Is(err, journal.ErrNoRun) {
 			t.Errorf("before any run: %v", err)
 		}
-		if _, err := clusterrestore.Restore(t.Context(), plan, w.byName(), testOptions(&progress{})); err != nil {
+		if _, err := runPlan(t.Context(), plan, w.byName(), testOptions(&progress{})); err != nil {
 			t.Fatal(err)
 		}
 		if last, _, err := clusterrestore.Find(t.Context(), w.list(), ""); !errors.Is(err, journal.ErrNoRun) || last == nil || last.Run != testID {

@@ -17,7 +17,7 @@ func (req *Request) checkSplit(ctx context.Context) error {
 	if req.Split == nil {
 		return nil
 	}
-	members, err := req.snapshotMembers(ctx)
+	members, err := req.Source.members(ctx)
 	if err != nil {
 		return err
 	}

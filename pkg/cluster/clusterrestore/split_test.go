@@ -28,7 +28,7 @@ func restoredByHand(t *testing.T) clusterrestore.Request {
 	kit.Must(t, fixture.Write(file, fixture.Options{Keys: 60, Bytes: 100_000, UID: "1"}))
 
 	s := &topology.Split{}
-	request := clusterrestore.Request{File: openFile(t, file), Nodes: reports(), Split: s, Destroyed: []string{"m0"}, Now: time.Now()}
+	request := clusterrestore.Request{Source: openSource(t, file), Nodes: reports(), Split: s, Destroyed: []string{"m0"}, Now: time.Now()}
 	for i, name := range []string{"cp1", "cp2", "cp3"} {
 		reached := []int64{1000, 2000, highest}[i]
 		r := request.Nodes[name]

@@ -6,33 +6,33 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
 // BeginEstimate starts the slow part of EstimateTransfer, so that it overlaps with the hash of a local snapshot. The caller has
 // to call stop, which returns when the file is closed.
-func (r *Choices) BeginEstimate(ctx context.Context) (stop func()) {
-	if !r.Estimate {
+func (req *Request) BeginEstimate(ctx context.Context) (stop func()) {
+	if !req.Estimate {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	r.sample = fleet.SampleSizes(ctx, r.Snapshot)
+	req.sample = fleet.SampleSizes(ctx, req.Source.Input.Path)
 	return func() {
 		cancel()
-		_, _ = r.sample()
+		_, _ = req.sample()
 	}
 }
 
-// EstimateTransfer adds the time for the transfers to a plan. file is nil if the snapshot is on a node.
-func EstimateTransfer(ctx context.Context, f *fleet.Fleet, p *Plan, file *snapshot.File, r Choices) error {
+// EstimateTransfer adds the time for the transfers to the plan.
+func (p *Plan) EstimateTransfer(ctx context.Context, f *fleet.Fleet) error {
+	r := p.Request
 	size := max(1, p.Decision.Snapshot.Size)
 	receivers := max(1, int(p.Estimates.UploadBytes/size))
-	if file == nil || isKept(ctx, f, file.FileSHA256()) {
+	if r.Source.OnNode() || isKept(ctx, f, r.Source.File.FileSHA256()) {
 		p.Estimates.Transfer = fleet.EstimatePass(size, receivers)
 		return nil
 	}
 	if r.sample == nil {
-		r.sample = fleet.SampleSizes(ctx, file.Name())
+		r.sample = fleet.SampleSizes(ctx, r.Source.Input.Path)
 	}
 	sizes, err := r.sample()
 	if err != nil {

@@ -13,13 +13,13 @@ const versionCheck = "KubernetesVersion"
 
 // KeepsUpgrade reports whether the nodes have warned that the snapshot is from before an upgrade of Kubernetes, which
 // this plan does not revert. It compares the versions itself, because the findings in a plan have no reasons.
-func (p *Planned) KeepsUpgrade() bool {
+func (p *Plan) KeepsUpgrade() bool {
 	d := &p.Decision
 	was := notation.ParseVersion(d.Snapshot.Kubernetes)
 	if was == nil || d.Replaces() || !p.warnsOfVersion() {
 		return false
 	}
-	return slices.ContainsFunc(p.Plane.Nodes, func(n topology.Node) bool {
+	return slices.ContainsFunc(p.Request.Plane.Nodes, func(n topology.Node) bool {
 		if n.Report == nil || n.Excluded {
 			return false
 		}
@@ -29,7 +29,7 @@ func (p *Planned) KeepsUpgrade() bool {
 }
 
 // warnsOfVersion reports whether versionCheck has a warning on any node.
-func (p *Planned) warnsOfVersion() bool {
+func (p *Plan) warnsOfVersion() bool {
 	warns := func(r preflight.Result) bool { return r.Check == versionCheck && r.Severity == preflight.Warning }
 	for _, report := range p.Checks {
 		if slices.ContainsFunc(report.Results, warns) {

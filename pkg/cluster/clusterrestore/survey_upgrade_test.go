@@ -10,20 +10,20 @@ import (
 func TestKeepsUpgrade(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
-		change func(*Planned)
+		change func(*Plan)
 		want   bool
 	}{
-		"an older snapshot":   {func(*Planned) {}, true},
-		"a newer snapshot":    {func(p *Planned) { p.Decision.Snapshot.Kubernetes = "v1.38.0" }, false},
-		"an unknown version":  {func(p *Planned) { p.Decision.Snapshot.Kubernetes = "" }, false},
-		"a downgrade":         {func(p *Planned) { p.Decision.Downgrade = "v1.36.3" }, false},
-		"an excluded node":    {func(p *Planned) { p.Plane.Nodes[0].Excluded = true }, false},
-		"nothing was checked": {func(p *Planned) { p.Checks = nil }, false},
+		"an older snapshot":   {func(*Plan) {}, true},
+		"a newer snapshot":    {func(p *Plan) { p.Decision.Snapshot.Kubernetes = "v1.38.0" }, false},
+		"an unknown version":  {func(p *Plan) { p.Decision.Snapshot.Kubernetes = "" }, false},
+		"a downgrade":         {func(p *Plan) { p.Decision.Downgrade = "v1.36.3" }, false},
+		"an excluded node":    {func(p *Plan) { p.Request.Plane.Nodes[0].Excluded = true }, false},
+		"nothing was checked": {func(p *Plan) { p.Checks = nil }, false},
 	} {
 		warning := preflight.Result{Check: versionCheck, Severity: preflight.Warning, Hint: "any words"}
-		p := &Planned{
-			Plan:  &Plan{Checks: map[string]*preflight.Report{"cp1": {Results: []preflight.Result{warning}}}},
-			Plane: &topology.ControlPlane{Nodes: []topology.Node{{Report: &topology.Report{APIServer: topology.APIServer{Version: "1.37.0"}}}}},
+		p := &Plan{
+			Checks:  map[string]*preflight.Report{"cp1": {Results: []preflight.Result{warning}}},
+			Request: Request{Plane: &topology.ControlPlane{Nodes: []topology.Node{{Report: &topology.Report{APIServer: topology.APIServer{Version: "1.37.0"}}}}}},
 		}
 		p.Decision.Snapshot.Kubernetes = "v1.36.3"
 		tc.change(p)

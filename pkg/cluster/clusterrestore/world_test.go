@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,7 +21,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
+	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // world simulates three nodes with journals in memory, to test the workstation with failures in any step.
@@ -62,6 +63,8 @@ type node struct {
 
 	checks    int           // number of commands node plan FILE
 	tellDelay time.Duration // from a signal until the answer
+
+	lowPriority bool // it has received a file that was not urgent
 }
 
 func newWorld(names ...string) *world {
@@ -338,7 +341,10 @@ func (n *node) Run(ctx context.Context, c transport.Command) error {
 	}
 	switch args := fleettest.Words(c.Args); strings.Join(args[:2], " ") {
 	case "node receive":
-		n.w.change(func() { n.files++ })
+		n.w.change(func() {
+			n.files++
+			n.lowPriority = n.lowPriority || !slices.Contains(args, "--urgent")
+		})
 		return n.say(c, transport.Arrived{Path: "/uploads/" + args[5], Have: number(args[3]), Complete: true})
 	case "node plan":
 		if args[2] == "-" {
@@ -518,13 +524,11 @@ func (p *progress) note(line string) {
 
 const testID = "20260102T030405Z-4f2a"
 
-// testPlan returns a plan for three nodes. Its snapshot is never read.
+// testPlan returns a plan for three nodes.
 func testPlan(t testing.TB) *clusterrestore.Plan {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "snapshot.db")
-	if err := os.WriteFile(file, []byte("snapshot"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	kit.Must(t, fixture.Write(file, fixture.Options{Keys: 10, Bytes: 10_000}))
 	d := noderestore.Decision{
 		ID: testID, Token: "token-4f2a", Snapshot: noderestore.Snapshot{Path: file, Size: 8},
 		InitialCluster: "cp1=https://10.0.0.1:2380,cp2=https://10.0.0.2:2380,cp3=https://10.0.0.3:2380",
@@ -538,7 +542,14 @@ func testPlan(t testing.TB) *clusterrestore.Plan {
 	for _, name := range []string{"cp1", "cp2", "cp3"} {
 		p.Nodes[name] = part(name)
 	}
+	p.Request.Source = openSource(t, file)
 	return p
+}
+
+func runPlan(ctx context.Context, p *clusterrestore.Plan, nodes clusterrestore.Nodes, o clusterrestore.Options) (*clusterrestore.Result, error) {
+	own := *p // parallel tests share a plan
+	own.Members = nodes
+	return own.Run(ctx, o)
 }
 
 func testOptions(p *progress) clusterrestore.Options {

@@ -13,6 +13,7 @@ import (
 func (f *Fleet) Send(ctx context.Context, to transport.Node, file transport.File) (string, error) {
 	progress, over := f.ShowCopy("to "+to.Name(), file.Size)
 	defer over()
+	file.Urgent = f.Urgent
 	return transport.Send(ctx, to, file, progress)
 }
 

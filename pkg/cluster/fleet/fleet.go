@@ -23,6 +23,8 @@ type Fleet struct {
 	// checks that both belong to one cluster.
 	StoredIn string
 
+	Urgent bool // clients are not served, so the nodes do not lower their priority to transfer and stage a snapshot
+
 	OnSurvey func(*topology.ControlPlane) // receives the result of each survey; may be nil
 	// AskThrough asks the API server through one of the nodes, after AskKubernetes has failed with direct. It may be nil.
 	AskThrough func(ctx context.Context, nodes []transport.Node, direct error) (*topology.Kubernetes, error)

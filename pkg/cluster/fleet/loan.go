@@ -11,7 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
-	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
 // Loan is a snapshot that a node makes for this workstation. The workstation chooses its name, so that it can remove
@@ -37,18 +37,14 @@ func (l *Loan) Make(ctx context.Context, r nodeapi.SaveRequest, warnings io.Writ
 	return err
 }
 
-// Sums returns the hashes that the node has computed while it made the snapshot. It returns none if l is nil.
-func (l *Loan) Sums() wrapping.Sums {
-	if l == nil {
-		return wrapping.Sums{}
-	}
-	return wrapping.Sums{Database: l.SHA256, File: l.File.SHA256}
-}
+// Sums returns the hashes that the node has computed while it made the snapshot.
+func (l *Loan) Sums() snapshot.Sums { return snapshot.Sums{Database: l.SHA256, File: l.File.SHA256} }
 
 // Keep stores the snapshot among the node's uploads, where it stays after Drop.
 func (l *Loan) Keep(ctx context.Context) (UploadSource, error) {
-	ctx = wrapping.AssumeSums(ctx, l.File.Path, l.Sums())
-	file, err := nodeapi.On(l.Node).Import(ctx, transport.File(*l.File))
+	lent := transport.File{Path: l.File.Path, Size: l.File.Size, SHA256: l.File.SHA256}
+	file, err := nodeapi.On(l.Node).Import(ctx, nodeapi.ImportRequest{File: lent, Hashed: true})
+	file.Urgent = l.fleet.Urgent
 	return UploadSource{File: file, Node: l.Node}, err
 }
 

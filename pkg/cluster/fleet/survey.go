@@ -357,50 +357,49 @@ func (f *Fleet) hashes(ctx context.Context, members []*topology.Node, revision i
 	return all
 }
 
-// ReadSnapshots reads the revision and the members of the snapshots. It does not check their hashes.
+// ReadSnapshots calls ReadSnapshot for each path.
 func ReadSnapshots(ctx context.Context, paths ...string) (all []topology.Snapshot) {
 	for _, path := range paths {
-		s := topology.Snapshot{Path: path}
-		info, err := os.Stat(path)
-		if err != nil {
-			s.Err = err
-			all = append(all, s)
-			continue
-		}
-
-		s.Modified = info.ModTime()
-		var source evidence.Source
-		source, s.Err = readSnapshot(ctx, &s, info)
-		s.Revision = source.Changed()
-		s.Index = source.ConsistentIndex
-		if source.Loss != nil {
-			s.Partial = strings.Join(source.Loss.Details(), "; ")
-		}
-		if source.RaisedFrom > 0 {
-			s.RaisedTo = source.Proven
-		}
-
-		for _, m := range source.Members {
-			s.Members = append(s.Members, strconv.FormatUint(m.ID, 16))
-			s.Listed = append(s.Listed, topology.Member{Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.IsLearner})
-		}
-		all = append(all, s)
+		in := &snapshot.Input{Path: path}
+		all = append(all, ReadSnapshot(ctx, in))
+		in.Close()
 	}
 	return all
 }
 
-// readSnapshot returns the facts of a snapshot, and sets its time. With an error, that is the time of the file.
-func readSnapshot(ctx context.Context, s *topology.Snapshot, info os.FileInfo) (evidence.Source, error) {
-	s.Time = info.ModTime().UTC().Truncate(time.Second)
-	s.Undated = true
-	file, err := snapshot.OpenContext(ctx, s.Path)
+// ReadSnapshot reads the revision and the members of a snapshot. It does not check its hash. If the file is not
+// a snapshot, the result has the time of the file.
+func ReadSnapshot(ctx context.Context, in *snapshot.Input) topology.Snapshot {
+	info, err := os.Stat(in.Path)
 	if err != nil {
-		return evidence.Source{}, err
+		return topology.Snapshot{Path: in.Path, Err: err}
+	}
+
+	s := topology.Snapshot{Path: in.Path, Modified: info.ModTime(), Time: info.ModTime().UTC().Truncate(time.Second), Undated: true}
+	file, err := in.Open(ctx)
+	if err != nil {
+		s.Err = err
+		return s
 	}
 	defer file.Close()
 
 	s.Time, s.Undated = contents.TimeOf(file, info)
-	return evidence.Of(file)
+	source, err := evidence.Of(file)
+	s.Err = err
+	s.Revision = source.Changed()
+	s.Index = source.ConsistentIndex
+	if source.Loss != nil {
+		s.Partial = strings.Join(source.Loss.Details(), "; ")
+	}
+	if source.RaisedFrom > 0 {
+		s.RaisedTo = source.Proven
+	}
+
+	for _, m := range source.Members {
+		s.Members = append(s.Members, strconv.FormatUint(m.ID, 16))
+		s.Listed = append(s.Listed, topology.Member{Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.IsLearner})
+	}
+	return s
 }
 
 // Managed reports whether a distribution manages etcd, so that its own command restores snapshots.

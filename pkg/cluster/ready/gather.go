@@ -49,7 +49,7 @@ type Sources interface {
 	Holders(ctx context.Context) ([]string, error)
 	// Plan does what the command plan does. It also returns the plan if its checks fail. It does not check a downgrade,
 	// because the nodes would refuse one before the upgrade.
-	Plan(context.Context, *fleet.Fleet, *snapshot.File, clusterrestore.Choices) (*clusterrestore.Plan, error)
+	Plan(context.Context, *fleet.Fleet, clusterrestore.Request) (*clusterrestore.Plan, error)
 }
 
 // Stored is a snapshot on this machine, with its origin.
@@ -136,27 +136,25 @@ func Gather(ctx context.Context, nodes *fleet.Fleet, sources Sources, r Request)
 	if f.Backup.Name == "" || f.Backup.Err != nil {
 		return f, nil
 	}
-	file := f.readBackup(ctx, nodes, sources)
-	if file != nil {
-		defer file.Close()
-	}
+	source := f.readBackup(ctx, nodes, sources)
 	if f.Backup.Err != nil {
 		return f, ctx.Err()
 	}
+	defer source.Close()
 
-	f.Plan, f.PlanErr = sources.Plan(ctx, nodes, file, clusterrestore.Choices{Snapshot: f.Backup.Path})
+	f.Plan, f.PlanErr = sources.Plan(ctx, nodes, clusterrestore.Request{Source: source})
 	if f.Plan != nil {
-		estimateErr := clusterrestore.EstimateTransfer(ctx, nodes, f.Plan, file, clusterrestore.Choices{})
+		estimateErr := f.Plan.EstimateTransfer(ctx, nodes)
 		if f.PlanErr == nil {
 			f.PlanErr = estimateErr
 		}
 	}
 	if f.Plan != nil && f.isKubeadm() {
-		_, f.DowngradeErr = sources.Plan(ctx, nodes, file, clusterrestore.Choices{Snapshot: f.Backup.Path, Downgrade: true})
+		_, f.DowngradeErr = sources.Plan(ctx, nodes, clusterrestore.Request{Source: source, Downgrade: true})
 	}
 
 	if f.hasKubernetes() {
-		f.tryRebuild(ctx, sources, file)
+		f.tryRebuild(ctx, sources, source.File)
 	}
 	if f.Backup.State != nil {
 		f.tryArchive(ctx, sources)
@@ -164,8 +162,8 @@ func Gather(ctx context.Context, nodes *fleet.Fleet, sources Sources, r Request)
 	return f, ctx.Err()
 }
 
-// readBackup verifies the backup. It returns the open snapshot, or nil for a snapshot on a node and after an error.
-func (f *Facts) readBackup(ctx context.Context, nodes *fleet.Fleet, sources Sources) *snapshot.File {
+// readBackup verifies the backup. It returns the open snapshot, or nil if it has set Err.
+func (f *Facts) readBackup(ctx context.Context, nodes *fleet.Fleet, sources Sources) *clusterrestore.Source {
 	b := &f.Backup
 	fetch := func() (Stored, error) { return sources.Fetch(ctx, b.Name) }
 	if b.node() == "" {
@@ -180,31 +178,28 @@ func (f *Facts) readBackup(ctx context.Context, nodes *fleet.Fleet, sources Sour
 		return b.read(ctx, fetch)
 	case f.Known.By != "":
 		b.Err = err
-	default:
-		b.readOnNode(ctx, nodes, f.Plane)
+		return nil
 	}
-	return nil
+	return b.readOnNode(ctx, nodes, f.Plane)
 }
 
 // read fetches and verifies the backup. It returns the open snapshot, or nil if it has set Err.
-func (b *Backup) read(ctx context.Context, fetch func() (Stored, error)) *snapshot.File {
+func (b *Backup) read(ctx context.Context, fetch func() (Stored, error)) *clusterrestore.Source {
 	begun := time.Now()
 	if b.Stored, b.Err = fetch(); b.Err != nil {
 		return nil
 	}
 
-	file, err := clusterrestore.OpenSnapshot(ctx, clusterrestore.Choices{Snapshot: b.Path}, nil)
-	b.Err = err
-	if err != nil {
-		return nil
+	source := clusterrestore.NewSource(snapshot.Input{Path: b.Path}, nil)
+	if b.Err = source.Open(ctx, nil); b.Err == nil {
+		b.Err = b.describe(source.File)
 	}
-	b.Err = b.describe(file)
 	if b.Err != nil {
-		file.Close()
+		source.Close()
 		return nil
 	}
 	b.Took = time.Since(begun)
-	return file
+	return source
 }
 
 // describe sets Members and Until.
@@ -267,8 +262,8 @@ func (f *Facts) tryArchive(ctx context.Context, sources Sources) {
 	if f.Copy.Name == "" {
 		return
 	}
-	if file := f.Copy.read(ctx, func() (Stored, error) { return sources.FetchCopy(ctx, f.Backup.Name, f.Copy.Name) }); file != nil {
-		file.Close()
+	if source := f.Copy.read(ctx, func() (Stored, error) { return sources.FetchCopy(ctx, f.Backup.Name, f.Copy.Name) }); source != nil {
+		source.Close()
 	}
 	if name := f.copySource(); name != f.Backup.Name {
 		f.Source = f.fetchOnNode(ctx, sources, name)

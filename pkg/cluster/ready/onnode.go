@@ -11,6 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
 // errOnNode is why the stored files are not tried: they would have to be sent to the node.
@@ -22,14 +23,14 @@ func (b *Backup) node() string {
 	return at.Node
 }
 
-// readOnNode lets the node verify the backup.
-func (b *Backup) readOnNode(ctx context.Context, nodes *fleet.Fleet, plane *topology.ControlPlane) {
+// readOnNode lets the node verify the backup. It returns the snapshot, or nil if it has set Err.
+func (b *Backup) readOnNode(ctx context.Context, nodes *fleet.Fleet, plane *topology.ControlPlane) *clusterrestore.Source {
 	begun := time.Now()
-	s, err := clusterrestore.OpenRemote(ctx, nodes, plane, clusterrestore.Choices{Snapshot: b.Name})
-	b.Err = err
-	if err != nil {
-		return
+	source := clusterrestore.NewSource(snapshot.Input{Path: b.Name}, nil)
+	if b.Err = source.OpenOnNode(ctx, nodes, plane, false); b.Err != nil {
+		return nil
 	}
+	s := source.Described
 	b.Path = b.Name
 	b.Until = s.Taken
 	b.Undated = s.Undated
@@ -37,6 +38,7 @@ func (b *Backup) readOnNode(ctx context.Context, nodes *fleet.Fleet, plane *topo
 	for _, m := range s.Members {
 		b.Members = append(b.Members, m.ID)
 	}
+	return source
 }
 
 // downloaded is the local copy of a backup on a node.

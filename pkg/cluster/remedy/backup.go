@@ -10,6 +10,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
@@ -18,7 +19,7 @@ func (s *Search) given(ctx context.Context) (*Source, error) {
 	if s.Argument == "" {
 		return nil, nil
 	}
-	from := &Source{Name: s.Argument, Path: s.Argument, argument: true}
+	from := &Source{Name: s.Argument, Path: s.Argument, argument: true, snapshot: s.Given}
 	if err := s.describe(ctx, from); err != nil {
 		return nil, err
 	}
@@ -26,13 +27,13 @@ func (s *Search) given(ctx context.Context) (*Source, error) {
 }
 
 // HasOtherCA reports whether a local backup is known to have none of the nodes' CAs.
-func HasOtherCA(ctx context.Context, plane *topology.ControlPlane, path string) (bool, error) {
+func HasOtherCA(ctx context.Context, plane *topology.ControlPlane, in *snapshot.Input) (bool, error) {
 	s := &Search{Remedy: &Remedy{Plane: plane}}
 	if len(s.authorities()) == 0 {
 		return false, nil
 	}
 
-	excerpt, err := preflight.TakeExcerpt(ctx, path)
+	excerpt, err := preflight.TakeExcerpt(ctx, in)
 	if err != nil {
 		return false, err
 	}
@@ -40,19 +41,27 @@ func HasOtherCA(ctx context.Context, plane *topology.ControlPlane, path string) 
 	return evidence.Disjoint(excerpt.Authorities, s.authorities()), nil
 }
 
-// Request returns the request for a restore from the source.
-func (s *Source) Request() clusterrestore.Choices {
-	return clusterrestore.Choices{Snapshot: s.Path, Loan: s.Loan, Described: s.described}
+// Snapshot returns the snapshot for a restore from the source. Search.Close closes it.
+func (s *Source) Snapshot() *clusterrestore.Source {
+	switch {
+	case s.snapshot != nil:
+	case s.Loan != nil:
+		s.snapshot = clusterrestore.LoanSource(s.Loan)
+	default:
+		s.snapshot = clusterrestore.NewSource(snapshot.Input{Path: s.Path}, nil)
+	}
+	return s.snapshot
 }
 
 // describe sets the facts of a backup from its snapshot.
 func (s *Search) describe(ctx context.Context, from *Source) error {
+	s.opened = append(s.opened, from.Snapshot())
 	read := s.readLocal
-	if request := from.Request(); request.OnNode() {
+	if from.snapshot.OnNode() {
 		read = s.readRemote
 	}
 
-	found, authorities, err := read(ctx, from)
+	found, authorities, err := read(ctx, from.snapshot)
 	if err != nil {
 		return err
 	}
@@ -100,8 +109,8 @@ func (s *Search) authorities() (all []string) {
 	return all
 }
 
-func (s *Search) readLocal(ctx context.Context, from *Source) (found topology.Snapshot, authorities []string, err error) {
-	found = fleet.ReadSnapshots(ctx, from.Path)[0]
+func (s *Search) readLocal(ctx context.Context, from *clusterrestore.Source) (found topology.Snapshot, authorities []string, err error) {
+	found = fleet.ReadSnapshot(ctx, &from.Input)
 	if found.Err != nil {
 		return found, nil, found.Err
 	}
@@ -109,7 +118,7 @@ func (s *Search) readLocal(ctx context.Context, from *Source) (found topology.Sn
 		return found, nil, nil
 	}
 
-	excerpt, err := preflight.TakeExcerpt(ctx, from.Path)
+	excerpt, err := preflight.TakeExcerpt(ctx, &from.Input)
 	if isDamage(err) { // the plan refuses the file, if the members have nothing better
 		return found, nil, nil
 	} else if err != nil {
@@ -118,12 +127,11 @@ func (s *Search) readLocal(ctx context.Context, from *Source) (found topology.Sn
 	return found, excerpt.Authorities, nil
 }
 
-func (s *Search) readRemote(ctx context.Context, from *Source) (found topology.Snapshot, authorities []string, err error) {
-	remote, err := clusterrestore.OpenRemote(ctx, s.Fleet, s.Plane, from.Request())
-	if err != nil {
+func (s *Search) readRemote(ctx context.Context, from *clusterrestore.Source) (found topology.Snapshot, authorities []string, err error) {
+	if err := from.OpenOnNode(ctx, s.Fleet, s.Plane, false); err != nil {
 		return found, nil, err
 	}
-	from.described = remote
+	remote := from.Described
 	found = topology.Snapshot{Revision: remote.Revision, Index: remote.Index, Time: remote.Taken, Undated: remote.Undated}
 	for _, m := range remote.Members {
 		found.Listed = append(found.Listed, topology.Member{Name: m.Name, PeerURLs: m.PeerURLs})

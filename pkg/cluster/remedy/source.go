@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/save"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
@@ -43,7 +44,7 @@ type Source struct {
 	listed   []schema.Member // the members in a backup or a directory
 	data     data
 
-	described *nodeapi.Remote // nil unless a node has described the snapshot
+	snapshot *clusterrestore.Source // nil before Snapshot
 }
 
 // Partial reports whether a part of the database or the log is lost.
@@ -67,19 +68,26 @@ type Search struct {
 	*Remedy
 	Fleet    *fleet.Fleet
 	Archives Archives
-	Argument string // a local path, NODE:PATH, or ""
+	Argument string                 // a local path, NODE:PATH, or ""
+	Given    *clusterrestore.Source // Argument, if the caller has already read it; may be nil
 
 	Passed   []string // describes the sources that were not chosen
 	Older    []string // those of Passed that have nothing that the chosen source lacks, and that the user has not named
 	Uploaded bool     // a node has received a base; a run removes it itself
 
 	loans  []*fleet.Loan
+	opened []*clusterrestore.Source
 	read   []data // of the backups of this cluster
 	unread []unread
 }
 
-// Close removes the snapshots that the nodes have made.
+// Close closes the snapshots except Given, and removes those that the nodes have made.
 func (s *Search) Close(ctx context.Context) {
+	for _, source := range s.opened {
+		if source != s.Given {
+			source.Close()
+		}
+	}
 	for _, l := range s.loans {
 		l.Drop(ctx)
 	}

@@ -25,11 +25,11 @@ import (
 // Check runs the preflight checks, and stores their results in the plan.
 func (p *Restore) Check(ctx context.Context) error {
 	f := p.fleet
-	facts, err := p.file.Facts()
+	facts, err := p.Request.Source.File.Facts()
 	if err != nil {
 		return err
 	}
-	rootHash, err := p.file.RootPassword()
+	rootHash, err := p.Request.Source.File.RootPassword()
 	if err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func (p *Restore) Check(ctx context.Context) error {
 		space = append(space, p.lacksSpace(f.All[i].Name(), v))
 	}
 
-	reports, _ := reportsOf(f, p.Plane) // the plan was made from them
+	reports, _ := reportsOf(f, p.Request.Plane) // the plan was made from them
 	nearQuota, overQuota := safety.FitsQuota(p.Decision.Snapshot.Size, reports[0].Etcd.Quota, flagPlace)
 	quota := statefulset.Check("Quota", false, overQuota)
 	if nearQuota != nil {
@@ -54,7 +54,7 @@ func (p *Restore) Check(ctx context.Context) error {
 
 	mayAbandon := f.Set.Record.Unfinished() && f.Set.Record.Journal.State().Committed
 	checks := slices.Concat(f.Set.Checks(true), volumeChecks(f.Set, volumes[0]), []preflight.Check{
-		statefulset.Check("NoRunInProgress", !mayAbandon, unfinished(f, mayAbandon && p.request.Abandon)),
+		statefulset.Check("NoRunInProgress", !mayAbandon, unfinished(f, mayAbandon && p.Request.Abandon)),
 		statefulset.Check("Members", true, p.checkMembers(ctx, f.Set)),
 		statefulset.Check("DiskSpace", false, space...),
 		quota,
@@ -65,7 +65,7 @@ func (p *Restore) Check(ctx context.Context) error {
 		statefulset.Check("SnapshotOrigin", false, p.otherOrigin(facts)),
 	})
 
-	report, err := preflight.Evaluate(ctx, checks, p.request.Ignore)
+	report, err := preflight.Evaluate(ctx, checks, p.Request.Ignore)
 	p.Checks = map[string]*preflight.Report{}
 	p.Checked = report != nil
 	for _, name := range p.Names() {
@@ -145,9 +145,9 @@ func (p *Restore) lacksSpace(pod string, v nodeapi.Volume) error {
 // flagsCheck checks that no flag would split the new cluster.
 func (p *Restore) flagsCheck() preflight.Check {
 	if len(p.Nodes) == 1 {
-		return statefulset.Warning("EtcdFlags", p.Plane.CheckNotForced())
+		return statefulset.Warning("EtcdFlags", p.Request.Plane.CheckNotForced())
 	}
-	return statefulset.Check("EtcdFlags", false, p.Plane.CheckNotForced())
+	return statefulset.Check("EtcdFlags", false, p.Request.Plane.CheckNotForced())
 }
 
 // versionCheck checks the etcd that will start. Members that run may have an earlier image.
@@ -198,7 +198,7 @@ func (p *Restore) otherOrigin(facts snapshot.Facts) error {
 	}
 
 	for _, m := range facts.Members {
-		if slices.ContainsFunc(p.Plane.Nodes, func(n topology.Node) bool { return n.Member != nil && schema.SharesURL(m.PeerURLs, n.Member.PeerURLs) }) {
+		if slices.ContainsFunc(p.Request.Plane.Nodes, func(n topology.Node) bool { return n.Member != nil && schema.SharesURL(m.PeerURLs, n.Member.PeerURLs) }) {
 			return nil
 		}
 		for _, planned := range cluster.Members {

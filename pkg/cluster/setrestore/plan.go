@@ -69,79 +69,75 @@ func kindOf(plan []byte) string {
 
 func (p *Plan) forMember() *noderestore.Plan { return noderestore.NewPlan(p.Decision, p.Created) }
 
-// Restore is a plan with the state from which it was made.
+// Restore is a plan with the connections to the members.
 type Restore struct {
 	*Plan
-	Plane   *topology.ControlPlane
 	Runs    string // directory on each claim with the files of the runs; set by Check
 	Checked bool   // Check has run the checks
 
-	fleet   *fleet.Fleet
-	file    *snapshot.File
-	request clusterrestore.Choices
+	fleet *fleet.Fleet
 }
 
-// NewRestore surveys the members, and makes the plan or checks the stored one. It changes nothing.
-func NewRestore(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r clusterrestore.Choices) (*Restore, error) {
+// NewRestore surveys the members, and makes the plan or checks the stored one. It changes nothing. The source must be open.
+func NewRestore(ctx context.Context, f *fleet.Fleet, r clusterrestore.Request) (_ *Restore, err error) {
 	if err := unknownCommand(ctx, f); err != nil {
 		return nil, err
 	}
-
-	plane, err := r.Survey(ctx, f)
-	if err != nil {
+	if err := r.Survey(ctx, f); err != nil {
+		return nil, err
+	}
+	r.Now = time.Now()
+	if r.Nodes, err = newMembers(f, r.Plane, r.Source.File); err != nil {
 		return nil, err
 	}
 
-	p := &Restore{file: file, Plane: plane, fleet: f, request: r}
-	in, err := p.input()
-	if err != nil {
-		return nil, err
-	}
-
+	var base *clusterrestore.Plan
 	if r.Stored != nil {
-		p.Plan, _ = Decode(r.Text) // r.Stored is a part of it
-		was := p.StatefulSet
-		now := f.Set.Facts()
-		if was.Target != now.Target || was.Template != now.Template {
-			return nil, hint.New(fmt.Errorf("%w: the plan is for another pod template, that of %s", statefulset.ErrChanged, was.Target), "make a new plan")
-		}
-		p.takeState()
-		return p, r.Stored.CheckUnchanged(in)
+		base, err = storedPlan(f.Set, r)
+	} else {
+		base, err = newPlan(ctx, f.Set, r)
 	}
-
-	made, err := clusterrestore.Make(ctx, in)
 	if err != nil {
 		return nil, err
 	}
 
-	made.Kind = KindRestore
-	made.Decision.RollbackOf = r.RollbackOf
-	made.Estimates.SpaceBytes -= made.Decision.Snapshot.Size // the snapshot is not sent to the claim
-	made.Estimates.DowntimeSeconds += f.Set.ReadyDelay().Seconds()
-	p.Plan = &Plan{Plan: *made}
-	p.takeState()
+	v := r.Plane.Verdict
+	plan := &Plan{Plan: *base, StatefulSet: f.Set.Facts(), ScaledUp: f.Set.Replicas() > 0, Served: v.Serving >= max(v.Quorum, 1)}
+	return &Restore{Plan: plan, fleet: f}, nil
+}
+
+// storedPlan returns the plan from a file, if it still fits.
+func storedPlan(set *statefulset.Set, r clusterrestore.Request) (*clusterrestore.Plan, error) {
+	p, _ := Decode(r.Text) // r.Stored is a part of it
+	was := p.StatefulSet
+	now := set.Facts()
+	if was.Target != now.Target || was.Template != now.Template {
+		return nil, hint.New(fmt.Errorf("%w: the plan is for another pod template, that of %s", statefulset.ErrChanged, was.Target), "make a new plan")
+	}
+	p.Request = r
+	return &p.Plan, p.CheckUnchanged(r)
+}
+
+func newPlan(ctx context.Context, set *statefulset.Set, r clusterrestore.Request) (*clusterrestore.Plan, error) {
+	p, err := clusterrestore.Make(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	p.Kind = KindRestore
+	p.Estimates.SpaceBytes -= p.Decision.Snapshot.Size // the snapshot is not sent to the claim
+	p.Estimates.DowntimeSeconds += set.ReadyDelay().Seconds()
 	return p, nil
 }
 
-func (p *Restore) takeState() {
-	set := p.fleet.Set
-	v := p.Plane.Verdict
-	p.StatefulSet = set.Facts()
-	p.ScaledUp = set.Replicas() > 0
-	p.Served = v.Serving >= max(v.Quorum, 1)
-}
-
-// input returns the reports of all pods. Each pod becomes a member, whatever it is now.
-func (p *Restore) input() (clusterrestore.Request, error) {
-	r := p.request
-	in := clusterrestore.Request{File: p.file, SkipHashCheck: r.SkipHashCheck, Destroyed: r.Destroyed, Nodes: map[string]topology.Report{}, Now: time.Now()}
-	facts, err := p.file.Facts()
+// newMembers returns the reports of all pods, by the names of their members. Each pod becomes a member, whatever it is now.
+func newMembers(f *fleet.Fleet, plane *topology.ControlPlane, file *snapshot.File) (map[string]topology.Report, error) {
+	facts, err := file.Facts()
 	if err != nil {
-		return in, err
+		return nil, err
 	}
-	reports, err := reportsOf(p.fleet, p.Plane)
+	reports, err := reportsOf(f, plane)
 	if err != nil {
-		return in, err
+		return nil, err
 	}
 
 	running := ""
@@ -149,22 +145,23 @@ func (p *Restore) input() (clusterrestore.Request, error) {
 		running = cmp.Or(running, report.Health.Version)
 	}
 
+	members := map[string]topology.Report{}
 	for _, report := range reports {
-		if _, twice := in.Nodes[report.Etcd.Name]; twice {
-			return in, hint.New(fmt.Errorf("%w: several pods have the member name %q", statefulset.ErrLayout, report.Etcd.Name), "give etcd the name of its pod: --name=$(POD_NAME)")
+		if _, twice := members[report.Etcd.Name]; twice {
+			return nil, hint.New(fmt.Errorf("%w: several pods have the member name %q", statefulset.ErrLayout, report.Etcd.Name), "give etcd the name of its pod: --name=$(POD_NAME)")
 		}
 
 		report.Etcd.Version = cmp.Or(report.Health.Version, running, report.Etcd.Version, facts.ClusterVersion) // a tag may be "latest"
 		if report.Etcd.Version == "" || strings.HasPrefix(report.Etcd.Version, "3.0.") {                        // a cluster has 3.0 in its first seconds
-			return in, hint.New(fmt.Errorf("%w: the version of etcd is not known: no member answers, and neither the snapshot nor the image %s shows it",
+			return nil, hint.New(fmt.Errorf("%w: the version of etcd is not known: no member answers, and neither the snapshot nor the image %s shows it",
 				statefulset.ErrLayout, report.Etcd.Image), "give the StatefulSet the same image with its version in the tag")
 		}
 
 		member := *report
-		member.Restored = p.fleet.Set.Record.Restored()
-		in.Nodes[report.Etcd.Name] = member
+		member.Restored = f.Set.Record.Restored()
+		members[report.Etcd.Name] = member
 	}
-	return in, nil
+	return members, nil
 }
 
 // reportsOf returns the reports of all pods, or an error if one is missing.

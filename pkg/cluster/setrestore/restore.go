@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/statefulset"
@@ -27,12 +26,12 @@ const (
 // Run restores the snapshot. It returns a result with an error if the run has begun.
 func (p *Restore) Run(ctx context.Context, o Options) (*Result, error) {
 	f := p.fleet
-	ctx = task.UrgentIf(ctx, clusterrestore.IsDown(p.Plane))
-	file, err := clusterrestore.ForUpload(ctx, p.file)
+	o.Urgent = clusterrestore.IsUrgent(f, p.Request.Plane)
+	source, err := p.Request.Source.ForUpload(ctx, o.Urgent)
 	if err != nil {
 		return nil, err
 	}
-	r := newRestoring(&driver{Fleet: f, Options: o, record: f.Set.Record}, p.Plan, &file)
+	r := newRestoring(&driver{Fleet: f, Options: o, record: f.Set.Record}, p.Plan, &source.File)
 	if err := r.upload(ctx); err != nil {
 		return nil, err
 	}
@@ -134,7 +133,7 @@ func (r *restoring) stageMember(ctx context.Context, w *statefulset.WorkPod) err
 		Run:      r.plan.ID(),
 		Plan:     *r.plan.forMember(),
 		Snapshot: path,
-		Urgent:   task.IsUrgent(ctx),
+		Urgent:   r.Settings.Urgent,
 	})
 }
 

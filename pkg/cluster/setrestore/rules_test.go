@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -148,7 +149,9 @@ func rejoin(t *testing.T, s *scene) ([]string, error) {
 // restore runs one check on the host, because others need a kubelet.
 func restore(check string) func(*testing.T, *scene) ([]string, error) {
 	return func(t *testing.T, s *scene) ([]string, error) {
-		r := preflight.Request{Snapshot: preflight.Snapshot{Path: s.save(t)}, Bump: true, DataDir: settest.Mount + "/new"}
+		in := &snapshot.Input{Path: s.save(t)}
+		defer in.Close()
+		r := preflight.Request{Snapshot: preflight.Snapshot{Path: in.Path, Input: in}, Bump: true, DataDir: settest.Mount + "/new"}
 		r.Facts, r.Node = s.asHost(t)
 		_, err := preflight.Evaluate(t.Context(), slices.DeleteFunc(preflight.Checks(r), func(c preflight.Check) bool { return c.Name != check }), nil)
 		return []string{"plan", r.Snapshot.Path}, err

@@ -10,12 +10,11 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
-	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 )
 
 // Import copies a file of this node into the store, and returns its path there. It only reads the file. It returns
-// transport.ErrFile if the file has another SHA-256 by now.
-func (s *Store) Import(ctx context.Context, f transport.File) (string, error) {
+// transport.ErrFile if the file has another SHA-256 by now. If hashed is set, a file that only needs a hard link is not read.
+func (s *Store) Import(ctx context.Context, f transport.File, hashed bool) (string, error) {
 	if err := f.Check(); err != nil {
 		return "", err
 	}
@@ -34,7 +33,7 @@ func (s *Store) Import(ctx context.Context, f transport.File) (string, error) {
 
 	if filepath.Dir(f.Path) == s.path { // no program changes a file of the store, so it needs no second copy
 		err := s.root.Link(filepath.Base(f.Path), name)
-		if err == nil && wrapping.AssumedSums(ctx, f.Path).File == f.SHA256 {
+		if err == nil && hashed {
 			return s.Path(name), nil
 		}
 	}

@@ -12,8 +12,8 @@ import (
 
 // Offer is like Send, for the Pull that has reported this fingerprint. It listens on host, and writes the input for that
 // Pull to w. It serves one connection, from which it reads no request.
-func (s *Store) Offer(ctx context.Context, path string, offset int64, host, fingerprint string, w io.Writer) error {
-	file, size, err := s.openToSend(path, offset)
+func (s *Store) Offer(ctx context.Context, f transport.File, offset int64, host, fingerprint string, w io.Writer) error {
+	file, size, err := s.openToSend(f.Path, offset)
 	if err != nil {
 		return err
 	}
@@ -26,7 +26,7 @@ func (s *Store) Offer(ctx context.Context, path string, offset int64, host, fing
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 
-	defer task.LowerPriorityUnlessUrgent(ctx)()
+	defer task.LowerPriorityUnless(f.Urgent)()
 	source := &transport.CompressSource{ReaderAt: file}
 	_ = transport.SendAdaptive(ctx, conn, source, offset, size, transport.Light) // Pull reports a broken connection
 	return source.Err

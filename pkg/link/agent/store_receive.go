@@ -46,7 +46,7 @@ func (s *Store) Receive(ctx context.Context, f transport.File, in io.Reader, rep
 		return report(transport.Arrived{Path: s.Path(name), Have: f.Size, Complete: true})
 	}
 
-	defer task.LowerPriorityUnlessUrgent(ctx)()
+	defer task.LowerPriorityUnless(f.Urgent)()
 	u := &upload{File: part, path: s.Path(name), size: f.Size, report: report}
 	if err := u.begin(); err != nil {
 		return err

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
@@ -64,12 +63,11 @@ type Restore struct {
 	Snapshot string   // path on the node; "" if the node does not need it
 	Ignore   []string // preflight checks whose errors become warnings
 	Settings settings.Settings
-	Urgent   bool // the cluster is down
 }
 
 // Job returns the job with a name.
 func (r Restore) Job(name string) transport.Job {
-	args := command("restore", r.Plan).snapshot(r.Snapshot).with("--yes", "--or-resume", "--progress=none").when(r.Urgent, task.UrgentFlag)
+	args := command("restore", r.Plan).snapshot(r.Snapshot).with("--yes", "--or-resume", "--progress=none")
 	return args.settings(r.Settings).list("ignore-preflight-errors", r.Ignore).job(name)
 }
 

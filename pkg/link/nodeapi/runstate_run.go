@@ -37,19 +37,19 @@ type Run struct {
 
 // RunPlan contains the part of a run's plan that the list shows.
 type RunPlan struct {
-	Kind       string   `json:"kind"` // of the plan
-	DecisionID string   `json:"decisionID"`
-	ClusterID  string   `json:"clusterID"` // of the new cluster, hexadecimal
-	Member     string   `json:"member"`
-	Members    []string `json:"members"` // names of the members of the new cluster
-	Revision   int64    `json:"restoredRevision"`
-	Snapshot   snapshot `json:"snapshot"`
-	Mode       string   `json:"mode"`
-	OldData    string   `json:"oldDataDir"` // as in the plan; mode swap exchanges the two names
-	NewData    string   `json:"newDataDir"`
-	OldWAL     string   `json:"oldWALDir,omitempty"`
-	NewWAL     string   `json:"newWALDir,omitempty"`
-	Aside      string   `json:"oldDataMovedTo,omitempty"` // where the old data has moved from OldData in mode manifest
+	Kind       string      `json:"kind"` // of the plan
+	DecisionID string      `json:"decisionID"`
+	ClusterID  string      `json:"clusterID"` // of the new cluster, hexadecimal
+	Member     string      `json:"member"`
+	Members    []string    `json:"members"` // names of the members of the new cluster
+	Revision   int64       `json:"restoredRevision"`
+	Snapshot   runSnapshot `json:"snapshot"`
+	Mode       string      `json:"mode"`
+	OldData    string      `json:"oldDataDir"` // as in the plan; mode swap exchanges the two names
+	NewData    string      `json:"newDataDir"`
+	OldWAL     string      `json:"oldWALDir,omitempty"`
+	NewWAL     string      `json:"newWALDir,omitempty"`
+	Aside      string      `json:"oldDataMovedTo,omitempty"` // where the old data has moved from OldData in mode manifest
 
 	Downgrade   string `json:"downgrade,omitempty"`   // version of Kubernetes to which the manifests return
 	ManifestsOf string `json:"manifestsOf,omitempty"` // ID of an earlier restore whose replaced manifests return
@@ -58,7 +58,7 @@ type RunPlan struct {
 	OldClusters []topology.OldCluster `json:"oldClusters,omitempty"` // only if the nodes had the data of several clusters
 }
 
-type snapshot struct {
+type runSnapshot struct {
 	Path   string `json:"path"`
 	Size   int64  `json:"size"`
 	SHA256 string `json:"sha256"`
@@ -103,7 +103,7 @@ func NewRunPlan(text []byte) *RunPlan {
 	if plan, err := noderebuild.Decode(text); err == nil {
 		return &RunPlan{
 			Kind: plan.Kind, DecisionID: plan.ID, ClusterID: plan.ClusterID, Member: plan.Member, Members: []string{plan.Member},
-			Snapshot: snapshot{Path: plan.Snapshot, SHA256: plan.SHA256}, NewData: plan.DataDir,
+			Snapshot: runSnapshot{Path: plan.Snapshot, SHA256: plan.SHA256}, NewData: plan.DataDir,
 		}
 	}
 
@@ -123,7 +123,7 @@ func NewRunPlan(text []byte) *RunPlan {
 
 	return &RunPlan{
 		Kind: plan.Kind, Members: members, DecisionID: d.ID, ClusterID: d.ClusterID, Member: p.Member, Revision: d.Revision,
-		Snapshot: snapshot{d.Snapshot.Path, d.Snapshot.Size, d.Snapshot.SHA256},
+		Snapshot: runSnapshot{d.Snapshot.Path, d.Snapshot.Size, d.Snapshot.SHA256},
 		Mode:     string(p.Mode), OldData: p.OldData, NewData: p.NewData, OldWAL: p.OldWAL, NewWAL: p.NewWAL, Aside: aside(p, plan.OldDataDir()),
 		Downgrade: d.Downgrade, ManifestsOf: d.ManifestsOf, RollbackOf: d.RollbackOf, OldClusters: d.OldClusters,
 	}

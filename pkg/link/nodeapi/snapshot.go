@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"io/fs"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/host/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
-	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
 // FromFile is the source of a snapshot that is the copy of a file on a node.
@@ -22,10 +21,8 @@ func askSnapshot[T any](ctx context.Context, c Client, name string, input any) (
 
 // DescribeRequest names a snapshot on the node.
 type DescribeRequest struct {
-	Path          string
-	SkipHashCheck bool
-	Downgrade     bool
-	Hashed        wrapping.Sums `json:",omitzero"` // of a snapshot that the node has just made
+	Snapshot  snapshot.Input
+	Downgrade bool
 }
 
 // Description describes an intact snapshot on a node.
@@ -45,35 +42,26 @@ func (c Client) Describe(ctx context.Context, r DescribeRequest) (Description, e
 	case err != nil && d.Missing:
 		err = fmt.Errorf("%w%.0w", err, fs.ErrNotExist)
 	case err == nil && (d.Excerpt == nil || d.File.Check() != nil):
-		err = fmt.Errorf("%s: invalid report about %s: %w", c.node.Name(), r.Path, transport.ErrProgram)
+		err = fmt.Errorf("%s: invalid report about %s: %w", c.node.Name(), r.Snapshot.Path, transport.ErrProgram)
 	}
 	return d, err
 }
 
-// Remote is a snapshot that stays on a node while a workstation plans its restore.
-type Remote struct {
-	Description
-	Node transport.Node
-	Name string // for the user, as NODE:PATH
-}
-
-// DecideRequest has the facts for a decision.
+// DecideRequest has a snapshot on the node, and the other facts for a decision.
 type DecideRequest struct {
-	noderestore.Basis
-	Hashed wrapping.Sums `json:",omitzero"` // from the description of the snapshot
+	Snapshot snapshot.Input
+	Basis    noderestore.Basis
 }
 
 // Decided is the result of noderestore.Decide.
 type Decided struct {
-	Decision    noderestore.Decision `json:"decision"`
-	Notes       []string             `json:"notes"`
-	Routine     safety.RoutineNotes  `json:"routine,omitzero"`      // the notes that are not warnings
-	NoDowngrade bool                 `json:"noDowngrade,omitempty"` // with an error: it is downgrade.ErrRefused
+	noderestore.Decided
+	NoDowngrade bool `json:"noDowngrade,omitempty"` // with an error: it is downgrade.ErrRefused
 }
 
 // Decide makes the decision for a snapshot on the node. It changes nothing.
-func (c Client) Decide(ctx context.Context, b noderestore.Basis) (Decided, error) {
-	d, err := askSnapshot[Decided](ctx, c, "decide", DecideRequest{b, wrapping.AssumedSums(ctx, b.Snapshot)})
+func (c Client) Decide(ctx context.Context, r DecideRequest) (Decided, error) {
+	d, err := askSnapshot[Decided](ctx, c, "decide", r)
 	if err != nil && d.NoDowngrade {
 		err = fmt.Errorf("%w%.0w", err, downgrade.ErrRefused)
 	}
@@ -88,12 +76,12 @@ func (c Client) Has(ctx context.Context, sum string) (bool, error) {
 // ImportRequest names a file of the node.
 type ImportRequest struct {
 	transport.File
-	Hashed wrapping.Sums `json:",omitzero"` // if set, a file that only needs a hard link is not hashed again
+	Hashed bool // the node has just computed the SHA-256, so a file that only needs a hard link is not hashed again
 }
 
 // Import copies a file of the node into its store of uploads, and returns the copy.
-func (c Client) Import(ctx context.Context, f transport.File) (transport.File, error) {
-	return askSnapshot[transport.File](ctx, c, "import", ImportRequest{f, wrapping.AssumedSums(ctx, f.Path)})
+func (c Client) Import(ctx context.Context, r ImportRequest) (transport.File, error) {
+	return askSnapshot[transport.File](ctx, c, "import", r)
 }
 
 // ExportRequest names a snapshot that Save has made, and a new file on the same node.

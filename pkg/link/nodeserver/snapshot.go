@@ -16,37 +16,38 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot/savefile"
-	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 )
 
+// input returns a snapshot of the node as this process finds it.
+func (s Server) input(in snapshot.Input) *snapshot.Input {
+	in.Path = s.Locate(in.Path)
+	return &in
+}
+
 func (s Server) describe(ctx context.Context, r nodeapi.DescribeRequest) (d nodeapi.Description, err error) {
-	ctx = wrapping.AssumeSums(ctx, s.Locate(r.Path), r.Hashed)
-	file, err := snapshot.OpenContext(ctx, s.Locate(r.Path))
+	in := s.input(r.Snapshot)
+	defer in.Close()
+	file, err := in.Verify(ctx, nil)
 	if err != nil {
 		return nodeapi.Description{Missing: errors.Is(err, fs.ErrNotExist)}, err
 	}
 	defer file.Close()
 
-	report, err := file.Verify(ctx, nil)
-	if err != nil {
-		return d, err
-	}
-	if err := report.Verdict(r.SkipHashCheck); err != nil {
-		return d, err
-	}
-
 	if d.SHA256, _, err = file.Digest(ctx); err != nil {
 		return d, err
 	}
-	if d.File, err = transport.AsFile(ctx, file); err != nil {
-		return d, err
+	d.File = transport.File{Size: file.Content().Size(), SHA256: file.FileSHA256()}
+	if d.File.SHA256 == "" { // the other nodes get the wrapped file
+		if d.File, err = transport.OpenFile(ctx, in.Path); err != nil {
+			return d, err
+		}
 	}
 
 	source, err := evidence.Of(file)
 	if err != nil {
 		return d, err
 	}
-	d.File.Path = r.Path
+	d.File.Path = r.Snapshot.Path
 	d.Revision = source.Changed()
 	d.Index = source.ConsistentIndex
 
@@ -57,12 +58,9 @@ func (s Server) describe(ctx context.Context, r nodeapi.DescribeRequest) (d node
 }
 
 func (s Server) decide(ctx context.Context, r nodeapi.DecideRequest) (d nodeapi.Decided, err error) {
-	b := r.Basis
-	b.Snapshot = s.Locate(b.Snapshot)
-	b.File = nil
-	b.ReadElsewhere = true
-	b.Routine = &d.Routine
-	d.Decision, d.Notes, err = noderestore.Decide(wrapping.AssumeSums(ctx, b.Snapshot, r.Hashed), b)
+	in := s.input(r.Snapshot)
+	defer in.Close()
+	d.Decided, err = noderestore.Decide(ctx, in, r.Basis)
 	d.NoDowngrade = errors.Is(err, downgrade.ErrRefused)
 	for _, notes := range [][]string{d.Notes, d.Routine.Always, d.Routine.IfOwn} {
 		for i, note := range notes {
@@ -88,7 +86,7 @@ func (s Server) importFile(ctx context.Context, r nodeapi.ImportRequest) (transp
 	}
 	defer files.Close()
 	f.Path = s.Locate(f.Path)
-	f.Path, err = files.Import(wrapping.AssumeSums(ctx, f.Path, r.Hashed), f)
+	f.Path, err = files.Import(ctx, f, r.Hashed)
 	return f, err
 }
 

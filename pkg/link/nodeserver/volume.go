@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/nodevolume"
@@ -48,7 +47,7 @@ func changeVolume(ctx context.Context, run *nodevolume.Run, r nodeapi.VolumeRequ
 	case nodeapi.CheckPlan:
 		return run.CheckPlan(&r.Plan)
 	case nodeapi.Stage:
-		return run.Stage(task.UrgentIf(ctx, r.Urgent), &r.Plan, r.Snapshot)
+		return run.Stage(ctx, &r.Plan, r.Snapshot, r.Urgent)
 	case nodeapi.Unstage:
 		return run.Unstage()
 	case nodeapi.SetAside:

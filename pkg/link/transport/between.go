@@ -3,8 +3,6 @@ package transport
 import (
 	"context"
 	"io"
-
-	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 )
 
 // Stored returns how much of a file a node has. It sends no data. It returns an error if the rest would not fit.
@@ -28,7 +26,7 @@ func Relay(ctx context.Context, from, to Node, f File, p Progress) (string, erro
 // of two temporary keys pass through this machine. If the nodes cannot connect, the error is not ErrConnection.
 func Pass(ctx context.Context, from Node, host string, to Node, f File, p Progress) (string, error) {
 	return delivery{to: to, file: f, progress: p, flags: []string{"--from=" + host}, feed: func(ctx context.Context, first Arrived, w io.Writer) error {
-		flags := append(task.UrgentArguments(ctx), "--listen="+host, "--admit="+first.Fingerprint)
+		flags := append(f.urgentFlag(), "--listen="+host, "--admit="+first.Fingerprint)
 		return from.Run(ctx, sendCommand(f.Path, first.Have, w, flags...))
 	}}.run(ctx)
 }

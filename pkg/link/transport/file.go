@@ -30,6 +30,9 @@ type File struct {
 	Path   string
 	Size   int64  // bytes
 	SHA256 string // of the bytes, hex
+
+	Content io.ReaderAt `json:"-"` // has the bytes; nil: they are read at Path
+	Urgent  bool        `json:"-"` // the cluster is down, so the nodes do not lower their priority for the transfer
 }
 
 // Progress receives the number of bytes of a file that have reached a node, or were fetched from it.
@@ -79,7 +82,7 @@ func OpenFile(ctx context.Context, path string) (File, error) {
 	if err != nil {
 		return File{}, fmt.Errorf("read %s: %w", path, err)
 	}
-	return File{path, n, hash}, nil
+	return File{Path: path, Size: n, SHA256: hash}, nil
 }
 
 var isDigest = regexp.MustCompile(`^[0-9a-f]{64}$`)

@@ -19,7 +19,6 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/task"
-	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 )
 
 // Send copies a file to a node and returns its path there. If the node already has the file,
@@ -37,7 +36,7 @@ func Send(ctx context.Context, n Node, f File, p Progress) (string, error) {
 
 // compress writes the file from an offset, for node receive. It only returns the errors of the file.
 func (f File) compress(ctx context.Context, first Arrived, w io.Writer) error {
-	file, release, err := f.open(ctx)
+	file, release, err := f.open()
 	if err != nil {
 		return err
 	}
@@ -58,13 +57,10 @@ func (f File) compress(ctx context.Context, first Arrived, w io.Writer) error {
 	return nil
 }
 
-// open opens the file, or its decompressed copy if f describes that.
-func (f File) open(ctx context.Context) (_ io.ReaderAt, release func(), _ error) {
-	if kept := wrapping.FindUnpacked(ctx, f.Path); kept != nil {
-		if kept.Info.Size() == f.Size {
-			return kept.File, kept.Release, nil
-		}
-		kept.Release()
+// open returns the bytes of the file.
+func (f File) open() (_ io.ReaderAt, release func(), _ error) {
+	if f.Content != nil {
+		return f.Content, func() {}, nil
 	}
 	file, err := os.Open(f.Path)
 	return file, func() { file.Close() }, err
@@ -135,13 +131,13 @@ func (d delivery) all(ctx context.Context) (a Arrived, err error) {
 
 // unchanged checks that the file has not changed since OpenFile.
 func unchanged(ctx context.Context, f File) error {
-	file, release, err := f.open(ctx)
+	file, release, err := f.open()
 	if err != nil {
 		return err
 	}
 	defer release()
 	sum, size, err := Digest(ctx, io.NewSectionReader(file, 0, f.Size+1))
-	if err == nil && (File{f.Path, size, sum}) != f {
+	if err == nil && (size != f.Size || sum != f.SHA256) {
 		err = hint.New(fmt.Errorf("%w: %s has changed while it was sent", ErrFile, f.Path), "send a copy of the file that no program changes")
 	}
 	return err
@@ -175,7 +171,7 @@ func (d delivery) attempt(ctx context.Context) (Arrived, error) {
 	})
 
 	err := d.to.Run(ctx, Command{
-		Args:   slices.Concat([]string{"node", "receive", "--size", strconv.FormatInt(d.file.Size, 10), "--sha256", d.file.SHA256}, d.flags, task.UrgentArguments(ctx)),
+		Args:   slices.Concat([]string{"node", "receive", "--size", strconv.FormatInt(d.file.Size, 10), "--sha256", d.file.SHA256}, d.flags, d.file.urgentFlag()),
 		Stdin:  r,
 		Stdout: answers,
 	})
@@ -326,6 +322,14 @@ func fetch(ctx context.Context, n Node, path string, s *sink) error {
 
 // denseFlag lets node send compress for a slow link.
 const denseFlag = "--dense"
+
+// urgentFlag returns the flag of node send and node receive for an urgent file.
+func (f File) urgentFlag() []string {
+	if f.Urgent {
+		return []string{"--urgent"}
+	}
+	return nil
+}
 
 // sendCommand returns the command that writes a file of a node to w, from an offset.
 func sendCommand(path string, offset int64, w io.Writer, flags ...string) Command {

@@ -147,7 +147,7 @@ func (m *machine) restore(ctx context.Context) error {
 	}
 
 	_, err = restore.Run(ctx, restore.Config{
-		Path: m.plan.Snapshot, Cluster: cluster, Targets: []restore.Target{target}, ExpectSHA256: m.plan.SHA256,
+		Path: m.plan.Snapshot, Input: m.Snapshot, Cluster: cluster, Targets: []restore.Target{target}, ExpectSHA256: m.plan.SHA256,
 		Bump: restore.Bump{Mode: restore.BumpAuto}, MarkCompacted: true, Progress: m.Progress, FS: m.FS,
 	})
 	if err != nil {

@@ -74,7 +74,7 @@ func TestMakeAbsolute(t *testing.T) {
 	w := newWorld(t, "kubeadm-1.37.yaml", single)
 	t.Chdir(filepath.Dir(w.snapshot))
 	request := w.request(noderun.ModeManifest)
-	request.Snapshot = filepath.Base(w.snapshot)
+	request.Snapshot.Path = filepath.Base(w.snapshot)
 	plan, err := Make(t.Context(), w.facts, request)
 	kit.Must(t, err)
 	if got := plan.Decision.Snapshot.Path; got != w.snapshot {
@@ -127,7 +127,7 @@ func TestAdopt(t *testing.T) {
 	cp2 := newWorld(t, "kubeadm-1.37.yaml", three, "198.51.100.11", "198.51.100.12", "cp1", "cp2")
 	adopted := reread(t, plan)
 	adopted.Node.Mode = noderun.ModeSwap // as in the plan
-	kit.Must(t, adopted.Adopt(t.Context(), cp2.facts))
+	kit.Must(t, adopted.Adopt(t.Context(), cp2.facts, nil))
 	if got, err := adopted.Decision.Digest(); got != digest || err != nil {
 		t.Errorf("another decision: %v", err)
 	}
@@ -164,7 +164,7 @@ func TestAdoptAgain(t *testing.T) {
 			plan := reread(t, made)
 			tc.change(t, w, plan)
 			plan = reread(t, plan)
-			err := plan.Adopt(t.Context(), w.facts)
+			err := plan.Adopt(t.Context(), w.facts, nil)
 			if tc.want != "" {
 				if !errors.Is(err, noderun.ErrChanged) || !strings.Contains(err.Error(), tc.want) || !plan.Node.Empty() {
 					t.Errorf("got %v", err)
@@ -188,17 +188,24 @@ func TestBumpIsNoLoss(t *testing.T) {
 	}
 }
 
+func decide(t *testing.T, path string, b Basis) (Decision, []string, error) {
+	in := &snapshot.Input{Path: path}
+	defer in.Close()
+	d, err := Decide(t.Context(), in, b)
+	return d.Decision, d.Notes, err
+}
+
 // A decision can also be made on a machine that is not restored, from the evidence of the members.
 func TestDecide(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "kubeadm-1.37.yaml", three)
 	basis := Basis{
-		Snapshot: w.snapshot, InitialCluster: three, Old: oldVoters(w.facts), TargetVersion: "3.7", Now: w.request(noderun.ModeManifest).Now,
+		InitialCluster: three, Old: oldVoters(w.facts), TargetVersion: "3.7", Now: w.request(noderun.ModeManifest).Now,
 	}
 	for id, name := range w.facts.Data.Source.Voters() {
 		basis.Seen = append(basis.Seen, revision.Evidence{Source: "status of " + name, Revision: 1000, MemberID: id, Voters: w.facts.Data.Source.Voters()})
 	}
-	d, notes, err := Decide(t.Context(), basis)
+	d, notes, err := decide(t, w.snapshot, basis)
 	kit.Must(t, err)
 	if d.Proof.Floor || d.Proof.Highest != 1000 || len(notes) > 0 || len(d.Old) != 3 {
 		t.Errorf("%+v, %v", d, notes)
@@ -209,15 +216,14 @@ func TestDecide(t *testing.T) {
 	if n, known := d.Lost(); n != 1000-d.Proof.Snapshot || !known {
 		t.Errorf("lost %d, known: %t", n, known)
 	}
-	raised := basis
-	raised.Snapshot = filepath.Join(t.TempDir(), "raised.db")
+	raised := filepath.Join(t.TempDir(), "raised.db")
 	original, err := os.ReadFile(w.snapshot)
-	kit.Must(t, err, os.WriteFile(raised.Snapshot, original, 0o600))
-	file, err := os.OpenFile(raised.Snapshot, os.O_RDWR, 0)
+	kit.Must(t, err, os.WriteFile(raised, original, 0o600))
+	file, err := os.OpenFile(raised, os.O_RDWR, 0)
 	kit.Must(t, err)
 	_, _, err = restore.Raise(t.Context(), file, restore.Config{Bump: restore.Bump{Mode: restore.BumpAuto}, MarkCompacted: true})
 	kit.Must(t, err, file.Close())
-	above, _, err := Decide(t.Context(), raised)
+	above, _, err := decide(t, raised, basis)
 	kit.Must(t, err)
 	if n, known := above.Lost(); n != 1000-d.Proof.Snapshot || !known || above.Revision <= above.Proof.Snapshot {
 		t.Errorf("with a raised revision, the same snapshot loses %d, known: %t; %+v", n, known, above.Proof)
@@ -227,7 +233,7 @@ func TestDecide(t *testing.T) {
 	for i := range emptied.Seen {
 		emptied.Seen[i].Revision = 1
 	}
-	behind, _, err := Decide(t.Context(), emptied)
+	behind, _, err := decide(t, w.snapshot, emptied)
 	kit.Must(t, err)
 	if !behind.Snapshot.Ahead || d.Snapshot.Ahead || above.Snapshot.Ahead {
 		t.Errorf("ahead of empty members: %t; of newer members: %t, and %t if it was raised", behind.Snapshot.Ahead, d.Snapshot.Ahead, above.Snapshot.Ahead)
@@ -246,7 +252,7 @@ func TestDecide(t *testing.T) {
 		t.Errorf("56 seconds of the slower clock count as %d lost revisions", n)
 	}
 	basis.Seen = basis.Seen[1:]
-	if d, _, err = Decide(t.Context(), basis); err != nil || !d.Proof.Floor {
+	if d, _, err = decide(t, w.snapshot, basis); err != nil || !d.Proof.Floor {
 		t.Errorf("without evidence of one of three members: %+v, %v", d, err)
 	}
 	folder, err := journal.Open(filepath.Join(t.TempDir(), "runs"), journal.Options{})
@@ -290,7 +296,7 @@ func TestAdoptRefuses(t *testing.T) {
 			if tc.set != nil {
 				tc.set(w)
 			}
-			if err := reread(t, plan).Adopt(t.Context(), w.facts); !errors.Is(err, tc.want) {
+			if err := reread(t, plan).Adopt(t.Context(), w.facts, nil); !errors.Is(err, tc.want) {
 				t.Errorf("got %v, want %v", err, tc.want)
 			}
 		})
@@ -319,7 +325,7 @@ func TestMakeRefuses(t *testing.T) {
 		set  func(*testing.T, *world, *Request)
 		want error
 	}{
-		"no snapshot": {func(_ *testing.T, _ *world, request *Request) { request.Snapshot += "x" }, os.ErrNotExist},
+		"no snapshot": {func(_ *testing.T, _ *world, request *Request) { request.Snapshot.Path += "x" }, os.ErrNotExist},
 		"not a snapshot of etcd": {func(t *testing.T, w *world, _ *Request) {
 			kit.Must(t, os.WriteFile(w.snapshot, make([]byte, 65536), 0o600))
 		}, snapshot.ErrNotSnapshot},

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -36,12 +36,12 @@ func TestDigitsAfterRestore(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "other.db")
 	kit.Must(t, fixture.Write(file, fixture.Options{Root: "/gateway", Keys: 60, Bytes: 100_000}))
 	for want, old := range map[int][]Voter{0: {{"a1", "cp1"}}, 1: {{"a1", "cp1"}, {"a2", "cp2"}}} {
-		var marked safety.RoutineNotes
-		_, notes, err := Decide(t.Context(), Basis{
-			Snapshot: file, InitialCluster: "cp1=https://127.0.0.1:2380", Now: time.Now(), Routine: &marked,
+		d, err := Decide(t.Context(), &snapshot.Input{Path: file}, Basis{
+			InitialCluster: "cp1=https://127.0.0.1:2380", Now: time.Now(),
 			Old: old, Seen: []revision.Evidence{{Source: "status", Revision: 1000, MemberID: 0xa1}},
 		})
 		kit.Must(t, err)
+		marked, notes := d.Routine, d.Notes
 		if len(marked.Warnings(notes, true)) != want || len(marked.Warnings(notes, false)) != 2 {
 			t.Errorf("voters %v: of %q, these are routine: %+v", old, notes, marked)
 		}

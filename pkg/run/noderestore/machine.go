@@ -48,6 +48,9 @@ func open(run *journal.Run, o noderun.Options) (*machine, error) {
 		return nil, err
 	}
 
+	if o.Snapshot == nil {
+		o.Snapshot = plan.Input()
+	}
 	shared, err := noderun.Open(run, &plan.Node, o)
 	if err != nil {
 		return nil, err

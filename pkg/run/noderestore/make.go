@@ -27,14 +27,14 @@ import (
 
 // Request contains the user's choices for a restore.
 type Request struct {
-	Snapshot      string
-	SkipHashCheck bool
-	Members       []string     // the other members, each as NAME=URL
-	Destroyed     []string     // old members that the user asserts will never run again
-	Mode          noderun.Mode // default: the mode with which a later upgrade of kubeadm keeps the new data directory
-	Downgrade     bool         // the manifests return to the version of the snapshot
-	ManifestsOf   string       // ID of an earlier restore: the manifests that it has replaced return
-	Now           time.Time
+	Snapshot    *snapshot.Input
+	Members     []string     // the other members, each as NAME=URL
+	Destroyed   []string     // old members that the user asserts will never run again
+	Mode        noderun.Mode // default: the mode with which a later upgrade of kubeadm keeps the new data directory
+	Downgrade   bool         // the manifests return to the version of the snapshot
+	ManifestsOf string       // ID of an earlier restore: the manifests that it has replaced return
+	RollbackOf  string       // ID of the restore whose old data is the snapshot
+	Now         time.Time
 }
 
 // Make returns a plan for the node with these facts. It reads the whole snapshot once to compute its hash,
@@ -46,22 +46,23 @@ func Make(ctx context.Context, facts *node.Facts, request Request) (*Plan, error
 	}
 
 	version := targetVersion(facts)
-	d, notes, err := Decide(ctx, Basis{
-		Snapshot: request.Snapshot, SkipHashCheck: request.SkipHashCheck,
+	decided, err := Decide(ctx, request.Snapshot, Basis{
 		InitialCluster: initial, Seen: Seen(facts), Old: oldVoters(facts), Destroyed: request.Destroyed,
 		TargetVersion: version, Downgrade: request.Downgrade, ManifestsOf: request.ManifestsOf, Now: request.Now,
 	})
 	if err != nil {
 		return nil, err
 	}
+	d := decided.Decision
+	d.RollbackOf = request.RollbackOf
 	d.StartedEmpty = facts.Live.Anew && d.Proof.Highest > d.Proof.Snapshot
 
 	plan := NewPlan(d, request.Now)
-	plan.Notes = append(plan.Notes, notes...)
+	plan.Notes = append(plan.Notes, decided.Notes...)
 	if plan.Node, err = d.newPart(ctx, facts, request.Mode); err != nil {
 		return nil, err
 	}
-	if err := plan.planReplacements(ctx, facts, nil); err != nil {
+	if err := plan.planReplacements(ctx, facts, request.Snapshot, nil); err != nil {
 		return nil, err
 	}
 
@@ -110,12 +111,9 @@ func oldVoters(facts *node.Facts) []Voter {
 	return voters
 }
 
-// Basis contains the facts for a decision. The snapshot must be on this machine; everything else can be
-// collected from other hosts.
+// Basis contains the facts for a decision besides the snapshot. They can be collected from other hosts.
 type Basis struct {
-	Snapshot       string
-	File           *snapshot.File // the same snapshot, if it is already open
-	SkipHashCheck  bool
+	Name           string              // of the snapshot in the decision; "": its absolute path
 	InitialCluster string              // all members, in the form of etcd's flag --initial-cluster
 	Seen           []revision.Evidence // revisions of the old cluster, from all available sources
 	Old            []Voter             // voters of the old cluster, from all available sources
@@ -125,51 +123,69 @@ type Basis struct {
 	ManifestsOf    string              // ID of an earlier restore: the manifests that it has replaced return
 	Now            time.Time
 
-	ReadElsewhere bool `json:"-"` // the user reads the notes on a machine that does not have the snapshot
+	ReadElsewhere bool // the user reads the notes on a machine that does not have the snapshot
 
-	Routine *safety.RoutineNotes `json:"-"` // receives the notes that are not warnings; may be nil
 }
 
-// Decide returns the decision that all members share. It reads the whole snapshot once to compute its hash.
-// The notes describe the defaults that it chose, and the loss of a partial salvage.
-func Decide(ctx context.Context, b Basis) (d Decision, notes []string, err error) {
-	if b.File == nil {
-		if b.File, err = snapshot.OpenContext(ctx, b.Snapshot); err != nil {
-			return Decision{}, nil, err
-		}
-		defer b.File.Close()
+// Decided is a decision with its notes, which describe the chosen defaults and the loss of a partial salvage.
+type Decided struct {
+	Decision Decision            `json:"decision"`
+	Notes    []string            `json:"notes"`
+	Routine  safety.RoutineNotes `json:"routine,omitzero"` // the notes that are not warnings
+}
+
+// Decide returns the decision that all members share. It needs the hash of the snapshot.
+func Decide(ctx context.Context, in *snapshot.Input, b Basis) (Decided, error) {
+	f, err := in.Open(ctx)
+	if err != nil {
+		return Decided{}, err
 	}
-	if b.Routine == nil {
-		b.Routine = new(safety.RoutineNotes)
+	defer f.Close()
+	path, err := filepath.Abs(in.Path) // the run may be resumed from another directory
+	if err != nil {
+		return Decided{}, err
 	}
 
-	d = Decision{InitialCluster: b.InitialCluster, Old: b.Old, Destroyed: b.Destroyed, ManifestsOf: b.ManifestsOf}
-	if d.Snapshot, err = identify(ctx, b.File, b.SkipHashCheck); err != nil {
-		return Decision{}, nil, err
+	d := Decision{InitialCluster: b.InitialCluster, Old: b.Old, Destroyed: b.Destroyed, ManifestsOf: b.ManifestsOf}
+	if d.Snapshot, err = identify(ctx, f, cmp.Or(b.Name, path), in.SkipHashCheck); err != nil {
+		return Decided{}, err
 	}
 	if err := d.chooseTarget(b.TargetVersion); err != nil {
-		return Decision{}, nil, err
+		return Decided{}, err
 	}
 
 	if d.Snapshot.Kubernetes != "" { // otherwise the search would read all keys in vain
-		d.ClusterAPI = managedCluster(ctx, b.File)
+		d.ClusterAPI = managedCluster(ctx, f)
 	}
 	if b.Downgrade {
-		if err := d.chooseVersions(ctx, b.File); err != nil {
-			return Decision{}, nil, err
+		if err := d.chooseVersions(ctx, f); err != nil {
+			return Decided{}, err
 		}
 	}
 
 	if d.Token, err = membership.NewToken(); err != nil {
-		return Decision{}, nil, err
+		return Decided{}, err
 	}
 	d.ID = notation.NewRunID(b.Now, d.Token[len(d.Token)-4:])
-	if notes, err = d.chooseRevision(b); err != nil {
-		return d, notes, err
+	notes, err := d.chooseRevision(f, path, b)
+	if err != nil {
+		return Decided{}, err
+	}
+	routine, err := b.routineNotes(f, notes)
+	if err != nil {
+		return Decided{}, err
 	}
 
-	loss, err := d.Snapshot.describeLoss(ctx, b.File)
-	return d, append(loss, notes...), err
+	if len(d.Proof.Missing) > 0 && d.Revision < revision.ShortEnd {
+		note := b.digitsNote(path)
+		notes = append(notes, note)
+		if b.hasSeenAllVoters() { // only replaced members are missing
+			routine.IfOwn = slices.Insert(routine.IfOwn, 0, note)
+		}
+	}
+
+	loss, err := d.Snapshot.describeLoss(ctx, f)
+	return Decided{d, append(loss, notes...), routine}, err
 }
 
 // chooseVersions sets the versions of a downgrade. TargetVersion is provisional until the nodes have found their manifests.
@@ -186,15 +202,15 @@ func (d *Decision) chooseVersions(ctx context.Context, f *snapshot.File) error {
 }
 
 // chooseRevision chooses the first revision of the new cluster, by the same rule as all restores (I5).
-func (d *Decision) chooseRevision(b Basis) (notes []string, err error) {
+func (d *Decision) chooseRevision(f *snapshot.File, path string, b Basis) (notes []string, err error) {
 	cluster, err := d.Cluster()
 	if err != nil {
 		return nil, err
 	}
 	d.ClusterID = notation.IDField(cluster.ID)
 
-	r, err := restore.Decide(b.File, restore.Config{
-		Path: d.Snapshot.Path, Cluster: cluster, SkipHashCheck: d.Snapshot.SkipHashCheck,
+	r, err := restore.Decide(f, restore.Config{
+		Path: path, Cluster: cluster, SkipHashCheck: d.Snapshot.SkipHashCheck,
 		Bump:          restore.Bump{Mode: restore.BumpByData},
 		MarkCompacted: true,
 		Seen:          b.Seen,
@@ -207,23 +223,17 @@ func (d *Decision) chooseRevision(b Basis) (notes []string, err error) {
 	d.Proof = r.Revision.Proof
 	d.Revision = r.Revision.Restored
 	d.Compacted = r.Revision.Compacted
+	return r.Notes, d.Snapshot.compare(f, b.Seen)
+}
 
-	if len(d.Proof.Missing) > 0 && d.Revision < revision.ShortEnd {
-		how := hint.SnapshotX("save", "safe.db").Flag("from", d.Snapshot.Path).Flag("bump-revision=", "auto").WithSource()
-		if b.ReadElsewhere {
-			how = hint.Help("revisions").String()
-		}
-		r.Notes = append(r.Notes, "the data is not from Kubernetes, so the new revision is kept at 14 digits or fewer, for clients in Lua. If this "+
-			"cluster ever had a revision of 16 digits, restore a copy with such a revision instead: "+how)
-		if b.hasSeenAllVoters() { // only replaced members are missing
-			b.Routine.IfOwn = append(b.Routine.IfOwn, r.Notes[len(r.Notes)-1])
-		}
+// digitsNote returns the note about a short revision that may be too low. path is that of the snapshot.
+func (b Basis) digitsNote(path string) string {
+	how := hint.SnapshotX("save", "safe.db").Flag("from", path).Flag("bump-revision=", "auto").WithSource()
+	if b.ReadElsewhere {
+		how = hint.Help("revisions").String()
 	}
-
-	if err := b.markRoutine(r.Notes); err != nil {
-		return nil, err
-	}
-	return r.Notes, d.Snapshot.compare(b)
+	return "the data is not from Kubernetes, so the new revision is kept at 14 digits or fewer, for clients in Lua. If this " +
+		"cluster ever had a revision of 16 digits, restore a copy with such a revision instead: " + how
 }
 
 // hasSeenAllVoters reports whether the revision of each voter of the old cluster is known.
@@ -234,36 +244,36 @@ func (b Basis) hasSeenAllVoters() bool {
 	return len(b.Old) > 0 && !slices.ContainsFunc(b.Old, unseen)
 }
 
-// markRoutine adds those notes to b.Routine that only explain the snapshot.
-func (b Basis) markRoutine(notes []string) error {
-	source, err := evidence.Of(b.File)
+// routineNotes returns those notes that only explain the snapshot.
+func (b Basis) routineNotes(f *snapshot.File, notes []string) (routine safety.RoutineNotes, err error) {
+	source, err := evidence.Of(f)
 	if err != nil {
-		return err
+		return routine, err
 	}
 
-	b.Routine.IfOwn = append(b.Routine.IfOwn, evidence.Unlisted(source, b.Seen)...)
+	routine.IfOwn = evidence.Unlisted(source, b.Seen)
 	for _, note := range []string{source.Raised(), schema.LockRemoved} {
 		if slices.Contains(notes, note) {
-			b.Routine.Always = append(b.Routine.Always, note)
+			routine.Always = append(routine.Always, note)
 		}
 	}
-	return nil
+	return routine, nil
 }
 
 // compare compares the last change in the snapshot with the old data, and sets Later and Ahead.
-func (s *Snapshot) compare(b Basis) error {
-	view, err := b.File.Keyspace()
+func (s *Snapshot) compare(f *snapshot.File, seen []revision.Evidence) error {
+	view, err := f.Keyspace()
 	if err != nil {
 		return err
 	}
 
 	changed := cmp.Or(view.RaisedFrom(), view.Revision())
 	var highest int64
-	for _, e := range b.Seen {
+	for _, e := range seen {
 		highest = max(highest, e.Revision)
 	}
 
-	s.Ahead = len(b.Seen) > 0 && highest < changed
+	s.Ahead = len(seen) > 0 && highest < changed
 	if highest < view.Revision() { // else its revision was not raised, or the old cluster was restored from it
 		s.Later = max(0, highest-changed)
 	}
@@ -272,12 +282,8 @@ func (s *Snapshot) compare(b Basis) error {
 
 // identify returns the properties that identify a snapshot. It does not check whether the snapshot is
 // intact.
-func identify(ctx context.Context, f *snapshot.File, skipHashCheck bool) (Snapshot, error) {
-	path, err := filepath.Abs(f.Name()) // the run may be resumed from another directory
-	if err != nil {
-		return Snapshot{}, err
-	}
-	info, err := os.Stat(path)
+func identify(ctx context.Context, f *snapshot.File, name string, skipHashCheck bool) (Snapshot, error) {
+	info, err := os.Stat(f.Name())
 	if err != nil {
 		return Snapshot{}, err
 	}
@@ -286,7 +292,7 @@ func identify(ctx context.Context, f *snapshot.File, skipHashCheck bool) (Snapsh
 		return Snapshot{}, err
 	}
 
-	s := Snapshot{Path: path, Size: f.Size(), SHA256: sum, SkipHashCheck: skipHashCheck && !f.HasTrailer()}
+	s := Snapshot{Path: name, Size: f.Size(), SHA256: sum, SkipHashCheck: skipHashCheck && !f.HasTrailer()}
 	s.Taken, s.Undated = contents.TimeOf(f, info)
 
 	config := kubeadm.ReadStoredConfig(ctx, f)

@@ -32,7 +32,7 @@ func TestNotedDataDir(t *testing.T) {
 		f, err := snapshot.OpenContext(t.Context(), file)
 		kit.Must(t, err)
 		defer f.Close()
-		s, err := identify(t.Context(), f, false)
+		s, err := identify(t.Context(), f, file, false)
 		kit.Must(t, err)
 		if s.DataDir != want {
 			t.Errorf("got %q, want %q", s.DataDir, want)

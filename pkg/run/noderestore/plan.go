@@ -21,6 +21,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 )
 
@@ -117,6 +118,11 @@ type Voter struct {
 	Name string `json:"name"`
 }
 
+// Input returns a new input for the snapshot of the plan.
+func (p *Plan) Input() *snapshot.Input {
+	return &snapshot.Input{Path: p.Decision.Snapshot.Path, SkipHashCheck: p.Decision.Snapshot.SkipHashCheck}
+}
+
 // Encode returns the plan as JSON, for a file.
 func (p *Plan) Encode() ([]byte, error) { return notation.EncodeDocument(p) }
 
@@ -202,8 +208,8 @@ func (d *Decision) Digest() (string, error) {
 // Adopt completes a plan for the node with these facts: it keeps the decision and creates this node's part.
 // It returns ErrChanged with the differences if the plan already has a part for this member that no longer
 // matches the node. It also returns an error if the node has reached a revision that is not below the
-// plan's. After an error, only the decision in the plan is valid.
-func (p *Plan) Adopt(ctx context.Context, facts *node.Facts) error {
+// plan's. After an error, only the decision in the plan is valid. Only a downgrade reads the snapshot in.
+func (p *Plan) Adopt(ctx context.Context, facts *node.Facts, in *snapshot.Input) error {
 	was := p.Node
 	p.Node = noderun.Part{}
 	part, err := p.Decision.newPart(ctx, facts, was.Mode)
@@ -234,7 +240,7 @@ func (p *Plan) Adopt(ctx context.Context, facts *node.Facts) error {
 	if was.Member != part.Member {
 		was.Replacements = nil
 	}
-	return p.planReplacements(ctx, facts, was.Replacements)
+	return p.planReplacements(ctx, facts, in, was.Replacements)
 }
 
 // includes checks that the new cluster contains a member with this name and these peer URLs.

@@ -31,14 +31,14 @@ type replacer struct {
 	part     *noderun.Part
 	current  func(component string) (staticpod.File, error)
 	past     *downgrade.Past // nil: it is read from the snapshot
-	snapshot string
+	snapshot *snapshot.Input
 	runs     string // directory of the runs
 	setup    *nodesetup.Setup
 }
 
 // planReplacements adds the replacements to the plan. If the plan already had some, they must be the same.
-func (p *Plan) planReplacements(ctx context.Context, facts *node.Facts, planned []noderun.Replacement) (err error) {
-	r := replacer{decision: &p.Decision, part: &p.Node, past: p.Past, snapshot: p.Decision.Snapshot.Path, runs: facts.Runs.Path, setup: facts.Setup}
+func (p *Plan) planReplacements(ctx context.Context, facts *node.Facts, in *snapshot.Input, planned []noderun.Replacement) (err error) {
+	r := replacer{decision: &p.Decision, part: &p.Node, past: p.Past, snapshot: in, runs: facts.Runs.Path, setup: facts.Setup}
 	r.current = func(component string) (staticpod.File, error) {
 		file, _, err := facts.Component(component)
 		return file, err
@@ -56,7 +56,7 @@ func (p *Plan) planReplacements(ctx context.Context, facts *node.Facts, planned 
 
 // stageReplacements writes the manifests that the plan describes.
 func (m *machine) stageReplacements(ctx context.Context) error {
-	r := replacer{decision: &m.plan.Decision, part: m.Part, snapshot: m.snapshot(), runs: filepath.Dir(m.Run.Dir()), setup: kubeadm.Node{}.Setup()}
+	r := replacer{decision: &m.plan.Decision, part: m.Part, snapshot: m.Snapshot, runs: filepath.Dir(m.Run.Dir()), setup: kubeadm.Node{}.Setup()}
 	r.current = func(component string) (staticpod.File, error) { return m.Part.Manifest(m.Run, component) }
 	found, err := r.find(ctx)
 	if err != nil {
@@ -133,7 +133,7 @@ func (r replacer) node() (downgrade.Node, error) {
 // beforeUpgrade returns the manifests for the version of the snapshot.
 func (r replacer) beforeUpgrade(ctx context.Context, n downgrade.Node) ([]downgrade.Manifest, error) {
 	if r.past == nil {
-		f, err := snapshot.OpenContext(ctx, r.snapshot)
+		f, err := r.snapshot.Open(ctx)
 		if err != nil {
 			return nil, err
 		}

@@ -209,7 +209,7 @@ func TestReplaceAsPlanned(t *testing.T) {
 	if err := m.stageReplacements(t.Context()); !errors.Is(err, noderun.ErrChanged) {
 		t.Errorf("staged: %v", err)
 	}
-	if err := plan.Adopt(t.Context(), w.facts); !errors.Is(err, noderun.ErrChanged) {
+	if err := plan.Adopt(t.Context(), w.facts, plan.Input()); !errors.Is(err, noderun.ErrChanged) {
 		t.Errorf("adopted: %v", err)
 	}
 }

@@ -36,10 +36,11 @@ func (m *machine) stage(ctx context.Context) error {
 		return err
 	}
 
-	// The old cluster may still be serving from this disk. If it is down, the context is urgent, and the priority stays.
-	endLowPriority := task.LowerPriorityUnlessUrgent(ctx)
+	defer m.Snapshot.Close() // an unwrapped copy in TMPDIR may use memory that etcd needs
+
+	endLowPriority := task.LowerPriorityUnless(m.Urgent) // the old cluster may still be serving from this disk
 	done, err := restore.Run(ctx, restore.Config{
-		Path: m.snapshot(), Cluster: cluster, Targets: []restore.Target{into},
+		Path: d.Snapshot.Path, Input: m.Snapshot, Cluster: cluster, Targets: []restore.Target{into},
 		ExpectSHA256: d.Snapshot.SHA256, SkipHashCheck: d.Snapshot.SkipHashCheck,
 		Bump:          restore.Bump{Mode: restore.BumpBy, By: d.Proof.Bump},
 		MarkCompacted: true, Lock: true,
@@ -79,9 +80,6 @@ func (m *machine) tryExchange() error {
 	}
 	return errors.Join(err, m.FS.RemoveAll(probe))
 }
-
-// snapshot returns the current path of the plan's snapshot.
-func (m *machine) snapshot() string { return m.plan.Decision.Snapshot.Path }
 
 // target returns the directories for the new data of a node.
 func target(p *noderun.Part) restore.Target {

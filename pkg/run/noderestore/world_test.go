@@ -21,6 +21,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -143,7 +144,7 @@ func (w *world) serves(revision int64) {
 }
 
 func (w *world) request(mode noderun.Mode) Request {
-	return Request{Snapshot: w.snapshot, Mode: mode, Now: time.Date(2026, 11, 26, 12, 0, 0, 0, time.UTC)}
+	return Request{Snapshot: &snapshot.Input{Path: w.snapshot}, Mode: mode, Now: time.Date(2026, 11, 26, 12, 0, 0, 0, time.UTC)}
 }
 
 func (w *world) plan(t *testing.T, mode noderun.Mode) *Plan {
@@ -182,7 +183,7 @@ func (w *world) machine(t *testing.T, plan *Plan) *machine {
 // bare returns a machine with a plan and no run.
 func bare(plan *Plan) *machine {
 	m := &machine{
-		Machine:       &noderun.Machine{Part: &plan.Node, Options: noderun.Options{Progress: quiet{}, Settings: settings.Settings{Serve: time.Minute, Meet: time.Minute, Straggler: time.Minute}}},
+		Machine:       &noderun.Machine{Part: &plan.Node, Options: noderun.Options{Snapshot: plan.Input(), Progress: quiet{}, Settings: settings.Settings{Serve: time.Minute, Meet: time.Minute, Straggler: time.Minute}}},
 		plan:          plan,
 		publishedURLs: map[string]string{}, rollingBack: map[string]bool{}, announceTimeout: announceTimeout, voteTimeout: voteTimeout,
 	}

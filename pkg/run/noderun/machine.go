@@ -18,13 +18,15 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
 // Options control how a plan is carried out on this node.
 type Options struct {
 	settings.Settings
-	Kubeconfigs []string // files with credentials for this node's API server, which are tried in order; nil: kubeadm's
-	RolledBack  []string // for the rollback of a restore: other members that have rolled back or are destroyed, as the user asserts
+	Kubeconfigs []string        // files with credentials for this node's API server, which are tried in order; nil: kubeadm's
+	RolledBack  []string        // for the rollback of a restore: other members that have rolled back or are destroyed, as the user asserts
+	Snapshot    *snapshot.Input // the snapshot of the plan, if this process has already read it; may be nil
 	Progress    Progress
 	FS          durable.FS
 }
@@ -80,6 +82,7 @@ func Open(run *journal.Run, part *Part, o Options) (*Machine, error) {
 
 // Close closes the connection to the container runtime, if there is one.
 func (m *Machine) Close() {
+	m.Snapshot.Close()
 	if m.runtime != nil {
 		m.runtime.Close()
 	}

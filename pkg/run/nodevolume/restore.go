@@ -20,8 +20,8 @@ import (
 // stagedFile has the plan while the new data is complete and not in place.
 const stagedFile = "staged.json"
 
-// Stage writes the new data of the member from a snapshot. etcd may be running.
-func (r *Run) Stage(ctx context.Context, plan *noderestore.Plan, snapshot string) error {
+// Stage writes the new data of the member from a snapshot. etcd may be running, so the priority is low unless urgent is set.
+func (r *Run) Stage(ctx context.Context, plan *noderestore.Plan, snapshot string, urgent bool) error {
 	used := hint.New(fmt.Errorf("%w: %s exists", restore.ErrTarget, r.file()), "a plan can only be used once: make a new one")
 	if err := r.expect(r.file(node.PlanFile), missing, used); err != nil {
 		return err
@@ -50,7 +50,7 @@ func (r *Run) Stage(ctx context.Context, plan *noderestore.Plan, snapshot string
 		}
 	}
 
-	defer task.LowerPriorityUnlessUrgent(ctx)()
+	defer task.LowerPriorityUnless(urgent)()
 	done, err := restore.Run(ctx, restore.Config{
 		Path: snapshot, Cluster: cluster, Targets: []restore.Target{into},
 		ExpectSHA256: d.Snapshot.SHA256, SkipHashCheck: d.Snapshot.SkipHashCheck,

@@ -20,6 +20,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
@@ -74,14 +75,14 @@ func save(t *testing.T, m *etcdtest.Member) string {
 }
 
 // staged returns a run that has written its new data. It is planned at a second after the year 2030 begins.
-func staged(t *testing.T, c *etcdtest.Cluster, m *node.PodMember, snapshot string, second int) (*Run, *noderestore.Plan) {
+func staged(t *testing.T, c *etcdtest.Cluster, m *node.PodMember, path string, second int) (*Run, *noderestore.Plan) {
 	t.Helper()
 	now := time.Date(2030, 1, 1, 0, 0, second, 0, time.UTC)
-	d, _, err := noderestore.Decide(t.Context(), noderestore.Basis{Snapshot: snapshot, InitialCluster: c.InitialCluster(), Now: now})
+	decided, err := noderestore.Decide(t.Context(), &snapshot.Input{Path: path}, noderestore.Basis{InitialCluster: c.InitialCluster(), Now: now})
 	kit.Must(t, err)
-	r, err := Open(m, d.ID)
-	plan := noderestore.NewPlan(d, now)
-	kit.Must(t, err, r.Stage(t.Context(), plan, snapshot))
+	r, err := Open(m, decided.Decision.ID)
+	plan := noderestore.NewPlan(decided.Decision, now)
+	kit.Must(t, err, r.Stage(t.Context(), plan, path, false))
 	return r, plan
 }
 
@@ -378,7 +379,7 @@ func TestOtherIdentity(t *testing.T) {
 		{"removed", other, noderun.ErrChanged, nil},
 	} {
 		r := settings(t, is.name, is.urls)
-		if err := r.Stage(t.Context(), plan, snapshot); !errors.Is(err, is.restore) || isDir(r.file()) != (err == nil) {
+		if err := r.Stage(t.Context(), plan, snapshot, false); !errors.Is(err, is.restore) || isDir(r.file()) != (err == nil) {
 			t.Errorf("restore of %s at %s: %v", is.name, is.urls, err)
 		}
 		report, err := r.Report(t.Context(), cluster, &node.Facts{Etcd: node.Etcd{Name: is.name}})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
@@ -82,7 +83,7 @@ func try(t *testing.T, check string, cases map[string]wrong) {
 // the snapshot.
 func (w *world) excerpted(t *testing.T, check string, want []finding) {
 	t.Helper()
-	taken, err := preflight.TakeExcerpt(t.Context(), w.snapshot)
+	taken, err := preflight.TakeExcerpt(t.Context(), &snapshot.Input{Path: w.snapshot})
 	kit.Must(t, err)
 	text, err := json.Marshal(taken)
 	kit.Must(t, err)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
@@ -161,7 +162,7 @@ func TestNodeWithoutOldData(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "kubeadm-1.37.yaml")
 	w.write(t, "/var/lib/etcd/member/snap/db", "no more")
-	excerpt, err := preflight.TakeExcerpt(t.Context(), w.snapshot)
+	excerpt, err := preflight.TakeExcerpt(t.Context(), &snapshot.Input{Path: w.snapshot})
 	kit.Must(t, err)
 	w.request.Snapshot = preflight.Snapshot{Path: w.node.Path("/root/coming.db"), Elsewhere: true, Size: 100_000, Excerpt: excerpt}
 

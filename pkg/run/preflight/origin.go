@@ -122,7 +122,7 @@ func (s *subject) snapshotUID(ctx context.Context) (string, error) {
 		key := systemKey(s.prefix())
 		return s.uidAt(key, e.Namespace, len(e.Namespace) > 0 && bytes.Equal(key, systemKey(e.Samples.Prefix)))
 	}
-	f, err := snapshot.OpenContext(ctx, s.Snapshot.Path)
+	f, err := s.Snapshot.Input.Open(ctx)
 	if err != nil {
 		return "", fmt.Errorf("%w: %w", errAgain, err)
 	}
@@ -197,8 +197,8 @@ type Excerpt struct {
 }
 
 // TakeExcerpt returns the excerpt of a snapshot file.
-func TakeExcerpt(ctx context.Context, file string) (*Excerpt, error) {
-	f, err := snapshot.OpenContext(ctx, file)
+func TakeExcerpt(ctx context.Context, in *snapshot.Input) (*Excerpt, error) {
+	f, err := in.Open(ctx)
 	if err != nil {
 		return nil, err
 	}

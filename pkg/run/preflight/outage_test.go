@@ -102,17 +102,17 @@ func checkRestore(t *testing.T, n *nodetest.Node, path string) checked {
 	t.Helper()
 	facts := node.Look(t.Context(), node.Config{Root: n.Node, Timeout: 10 * time.Second})
 	nodes := map[string]topology.Report{facts.Etcd.Name: topology.NewReport(facts, nil)}
-	file, err := snapshot.OpenContext(t.Context(), path)
-	kit.Must(t, err)
-	defer file.Close()
-	plan, err := clusterrestore.Make(t.Context(), clusterrestore.Request{File: file, Nodes: nodes, Now: time.Now()})
+	source := clusterrestore.NewSource(snapshot.Input{Path: path}, nil)
+	defer source.Close()
+	kit.Must(t, source.Open(t.Context(), nil))
+	plan, err := clusterrestore.Make(t.Context(), clusterrestore.Request{Source: source, Nodes: nodes, Now: time.Now()})
 	kit.Must(t, err)
 	cluster, err := plan.Decision.Cluster()
 	kit.Must(t, err)
 
 	c := checked{serves: facts.Live.Err == nil, version: plan.Decision.TargetVersion}
 	report, _ := preflight.Evaluate(t.Context(), preflight.Checks(preflight.Request{ // it fails, because the node has no kubelet
-		Facts: facts, Node: n.Node, Snapshot: preflight.Snapshot{Path: path}, Cluster: cluster, Bump: true,
+		Facts: facts, Node: n.Node, Snapshot: preflight.Snapshot{Path: path, Input: &source.Input}, Cluster: cluster, Bump: true,
 		TargetVersion: c.version, DataDir: "/var/lib/etcd-restored-x", Swap: true, Parking: "/etc/kubernetes/etcd-restore",
 	}), nil)
 	for _, r := range report.Results {

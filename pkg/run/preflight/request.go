@@ -41,10 +41,10 @@ type Request struct {
 
 // Snapshot is the file to restore.
 type Snapshot struct {
-	Path          string // current or future path on this machine
-	SHA256        string // of the database, in hexadecimal, from the plan; "" accepts any
-	SkipHashCheck bool   // accept a snapshot without a hash if its structure is valid
-	Progress      snapshot.Progress
+	Path     string          // current or future path on this machine
+	SHA256   string          // of the database, in hexadecimal, from the plan; "" accepts any
+	Input    *snapshot.Input // opens the file; not used if Elsewhere is set
+	Progress snapshot.Progress
 
 	Elsewhere bool     // the snapshot is not on this node yet: checks that read it are skipped
 	Size      int64    // size of the database in bytes, if Elsewhere is set

@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
@@ -78,7 +79,7 @@ func (w *world) withoutEtcd(t *testing.T) {
 	w.component(t, "kube-apiserver", otherEtcds()...)
 	const pki, enc = "/etc/kubernetes/pki/", "/etc/kubernetes/enc"
 	w.move(t, enc, pki+"apiserver-etcd-client.crt", pki+"apiserver-etcd-client.key", pki+"etcd/ca.crt")
-	excerpt, err := preflight.TakeExcerpt(t.Context(), w.snapshot)
+	excerpt, err := preflight.TakeExcerpt(t.Context(), &snapshot.Input{Path: w.snapshot})
 	kit.Must(t, err)
 	w.remove(t, "/etc/kubernetes/manifests/etcd.yaml", pki+"etcd", "/var/lib/etcd", "/root/snapshot.db")
 	w.request.DataDir, w.request.Snapshot = "", preflight.Snapshot{Path: w.node.Path("/root/coming.db"), Elsewhere: true, Size: 1 << 60, Excerpt: excerpt}

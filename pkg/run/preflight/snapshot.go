@@ -58,7 +58,7 @@ var errElsewhere = errors.New("the snapshot is not on this node yet")
 func (s *subject) read(ctx context.Context) error {
 	c := s.file
 	from := s.Snapshot
-	f, err := snapshot.OpenContext(ctx, from.Path)
+	f, err := from.Input.Open(ctx)
 	if err != nil {
 		return err
 	}
@@ -135,7 +135,7 @@ func (s *subject) snapshotIntegrity(ctx context.Context) []Finding {
 		}
 	}
 
-	if c.report.Trailer != snapshot.TrailerMissing || !s.Snapshot.SkipHashCheck {
+	if c.report.Trailer != snapshot.TrailerMissing || !s.Snapshot.Input.SkipHashCheck {
 		found = append(found, bad(snapshot.TrailerError(s.Snapshot.Path, c.report.Trailer))...)
 	}
 

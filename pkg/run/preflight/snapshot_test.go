@@ -46,7 +46,7 @@ func TestSnapshotIntegrity(t *testing.T) {
 		"something else":     {change: edit(func([]byte) []byte { return []byte("hello") }), want: fails("not an etcd snapshot"), also: blind},
 		"missing":            {change: func(t *testing.T, w *world) { kit.Must(t, os.Remove(w.snapshot)) }, want: fails("snapshot.db"), also: blind},
 		"without a hash":     {change: edit(cut), want: fails("no")},
-		"without, as wanted": {change: func(t *testing.T, w *world) { edit(cut)(t, w); w.request.Snapshot.SkipHashCheck = true }},
+		"without, as wanted": {change: func(t *testing.T, w *world) { edit(cut)(t, w); w.skipHashCheck = true }},
 		"not the plan's":     {change: asked(func(r *preflight.Request) { r.Snapshot.SHA256 = "00" }), want: fails("the plan says 00")},
 	})
 }

@@ -141,7 +141,8 @@ func TestEtcdTokensOwnUsers(t *testing.T) {
 		}
 		return users.Put([]byte("ann"), []byte("\n\x03ann"))
 	}), db.Close())
-	w.request.Snapshot = preflight.Snapshot{Path: w.snapshot, SkipHashCheck: true}
+	w.request.Snapshot = preflight.Snapshot{Path: w.snapshot}
+	w.skipHashCheck = true
 	if w.refusesTokens(t) {
 		t.Error("refused")
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
@@ -35,6 +36,8 @@ type world struct {
 
 	request preflight.Request // without the facts
 	facts   func(*node.Facts) // changes the facts
+
+	skipHashCheck bool
 }
 
 const (
@@ -175,6 +178,8 @@ func (w *world) mkdir(t *testing.T, path string) {
 func (w *world) results(t *testing.T, ignore ...string) ([]preflight.Result, error) {
 	t.Helper()
 	r := w.request
+	r.Snapshot.Input = &snapshot.Input{Path: r.Snapshot.Path, SkipHashCheck: w.skipHashCheck}
+	defer r.Snapshot.Input.Close()
 	r.Facts = node.Look(t.Context(), node.Config{Root: w.node, Now: w.now, Timeout: 50 * time.Millisecond})
 	r.Facts.Root = true
 	r.Facts.Kubelet.State, r.Facts.Kubelet.Err = controlplane.KubeletState{PID: 1}, nil

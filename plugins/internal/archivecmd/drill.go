@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/backup/drill"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -34,19 +35,19 @@ func (d *Drill) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&d.Etcd, "etcd", "", "etcd `PROGRAM` for the test, of the cluster's version (default: etcd in PATH)")
 }
 
-// Run restores the snapshot at path, serves the data, compares it, and removes everything.
-func (d *Drill) Run(ctx context.Context, access *Access, path string, progress restore.Progress) (Drilled, error) {
-	proven, err := drill.Run(ctx, drill.Config{Snapshot: path, Etcd: d.Etcd, Progress: progress})
+// Run restores the snapshot, serves the data, compares it, and removes everything.
+func (d *Drill) Run(ctx context.Context, access *Access, in *snapshot.Input, progress restore.Progress) (Drilled, error) {
+	proven, err := drill.Run(ctx, drill.Config{Snapshot: in, Etcd: d.Etcd, Progress: progress})
 	if err != nil {
 		return Drilled{}, err
 	}
 
 	result := Drilled{
-		Snapshot: access.Name(path), Revision: proven.Revision, Keys: proven.Keys, HashKV: fmt.Sprintf("%08x", proven.HashKV),
+		Snapshot: access.Name(in.Path), Revision: proven.Revision, Keys: proven.Keys, HashKV: fmt.Sprintf("%08x", proven.HashKV),
 		Version: proven.Version, Restored: proven.Restored.Seconds(), Started: proven.Started.Seconds(),
 		Authentication: proven.Auth, Kubernetes: proven.Kubernetes,
 	}
-	if past := access.Past(path); past != nil && past.Users.AuthLost {
+	if past := access.Past(in.Path); past != nil && past.Users.AuthLost {
 		result.Authentication = drill.AuthLost
 	}
 	return result, nil

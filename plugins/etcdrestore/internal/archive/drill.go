@@ -74,12 +74,14 @@ func (o *ArchiveDrillOptions) Run(ctx context.Context) (err error) {
 
 	reporter := o.Reporter(o.streams)
 	defer reporter.Finish()
-	drilled, err := o.Drill.Run(ctx, &o.Archives, o.Snapshot, reporter)
+	in := &snapshot.Input{Path: o.Snapshot}
+	defer in.Close()
+	drilled, err := o.Drill.Run(ctx, &o.Archives, in, reporter)
 	if err != nil {
 		return err
 	}
 
-	secrets, err := o.checkSecrets(ctx)
+	secrets, err := o.checkSecrets(ctx, in)
 	if err != nil {
 		return err
 	}
@@ -93,7 +95,7 @@ func (o *ArchiveDrillOptions) Run(ctx context.Context) (err error) {
 
 // checkSecrets decrypts the data with the keys that a rebuild would take from the archive. An archive without such files
 // passes, because the user may keep the keys elsewhere.
-func (o *ArchiveDrillOptions) checkSecrets(ctx context.Context) (s drilledSecrets, err error) {
+func (o *ArchiveDrillOptions) checkSecrets(ctx context.Context, in *snapshot.Input) (s drilledSecrets, err error) {
 	dir := ""
 	kept, err := o.Archives.PKIFor(ctx, o.Snapshot)
 	if err == nil {
@@ -103,7 +105,7 @@ func (o *ArchiveDrillOptions) checkSecrets(ctx context.Context) (s drilledSecret
 		return s, err
 	}
 
-	file, err := snapshot.OpenContext(ctx, o.Snapshot)
+	file, err := in.Open(ctx)
 	if err != nil {
 		return s, err
 	}

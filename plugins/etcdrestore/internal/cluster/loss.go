@@ -38,7 +38,7 @@ func (r *plannedRestore) compareObjects(ctx context.Context) *objectLoss {
 		return nil
 	}
 	l, err := r.compareWithEtcd(ctx)
-	if err != nil && r.Remote == nil && r.Plane.Verdict.State != topology.StateLost && r.cluster.Archives.Later(r.File.Name()) > 0 {
+	if err != nil && !r.source.OnNode() && r.Plane.Verdict.State != topology.StateLost && r.cluster.Archives.Later(r.source.Input.Path) > 0 {
 		l, err = r.compareWithArchive(ctx)
 	}
 	if err != nil {
@@ -60,7 +60,7 @@ func (r *plannedRestore) servingMember() (chosen *topology.Node, err error) {
 
 	for i, n := range r.Plane.Nodes {
 		usable := n.Voter() && n.State == topology.Serving && !n.Excluded && n.Report != nil
-		hasFile := r.Remote != nil && r.Remote.Node.Name() == n.Host
+		hasFile := r.source.OnNode() && r.source.Node.Name() == n.Host
 		if usable && (chosen == nil || hasFile) {
 			chosen = &r.Plane.Nodes[i]
 		}
@@ -86,7 +86,7 @@ func (r *plannedRestore) compareWithMember(ctx context.Context, member *topology
 	defer cancel()
 
 	compare := r.compareLocal
-	if r.Remote != nil {
+	if r.source.OnNode() {
 		compare = r.compareRemote
 	}
 
@@ -104,7 +104,7 @@ func withLimit(ctx context.Context, limit time.Duration) (context.Context, conte
 
 // compareLocal compares a snapshot on this machine.
 func (r *plannedRestore) compareLocal(ctx context.Context, member *topology.Node, limit time.Duration) (l *objectLoss, err error) {
-	err = withIndex(ctx, r.File.Again, func(index *kubeobject.Index) error {
+	err = withIndex(ctx, r.source.File.Again, func(index *kubeobject.Index) error {
 		summary, err := kubediff.CompareKeys(ctx, index, func(ctx context.Context, q kubediff.Question) (kubediff.Answer, error) {
 			return nodeapi.On(r.fleet.Named(member.Host)).Keys(ctx, nodeapi.KeysRequest{Question: q, Limit: limit})
 		})
@@ -119,22 +119,22 @@ func (r *plannedRestore) compareLocal(ctx context.Context, member *topology.Node
 // compareRemote lets the node with the snapshot compare it.
 func (r *plannedRestore) compareRemote(ctx context.Context, member *topology.Node, limit time.Duration) (_ *objectLoss, err error) {
 	l := &objectLoss{}
-	request := nodeapi.ObjectsRequest{Path: r.Remote.File.Path, Limit: limit}
-	if member.Host != r.Remote.Node.Name() {
+	request := nodeapi.ObjectsRequest{Path: r.source.Input.Path, Limit: limit}
+	if member.Host != r.source.Node.Name() {
 		request.Endpoints = member.Report.Etcd.ClientURLs
 	}
-	if at, named := notation.ParseNodePath(r.Request.Snapshot); named {
-		save, file := cli.Download(at)
+	if r.source.Loan == nil {
+		save, file := cli.Download(r.source.At)
 		l.more = save.For(r.cluster) + " && " + r.diffCommand(file)
 	}
-	l.RestoreSummary, err = nodeapi.On(r.Remote.Node).Objects(ctx, request)
+	l.RestoreSummary, err = nodeapi.On(r.source.Node).Objects(ctx, request)
 	return l, err
 }
 
 func (r *plannedRestore) compareWithArchive(ctx context.Context) (*objectLoss, error) {
 	ctx, cancel := withLimit(ctx, compareLimit(r.Decision.Snapshot.Size))
 	defer cancel()
-	url, _ := archive.SplitMoment(r.cluster.Archives.Name(r.File.Name()))
+	url, _ := archive.SplitMoment(r.cluster.Archives.Name(r.source.Input.Path))
 	openNewest := func() (*snapshot.File, error) {
 		path, err := r.cluster.Archives.File(ctx, url)
 		if err != nil {
@@ -144,7 +144,7 @@ func (r *plannedRestore) compareWithArchive(ctx context.Context) (*objectLoss, e
 	}
 
 	var changes kubediff.RestoreCounter
-	err := withIndex(ctx, r.File.Again, func(index *kubeobject.Index) error {
+	err := withIndex(ctx, r.source.File.Again, func(index *kubeobject.Index) error {
 		return withIndex(ctx, openNewest, func(newest *kubeobject.Index) error {
 			return kubediff.Compare(ctx, index, newest, kubediff.Options{}, func(c kubediff.Change) error {
 				changes.Add(c)
@@ -191,10 +191,10 @@ func withIndex(ctx context.Context, open func() (*snapshot.File, error), use fun
 // sourceName returns the local snapshot as an argument. An archive on a node has its own name, so that the command gets
 // the flags for that node.
 func (r *plannedRestore) sourceName() string {
-	if name := r.cluster.Archives.Name(r.File.Name()); notation.IsNodePath(name) {
+	if name := r.cluster.Archives.Name(r.source.Input.Path); notation.IsNodePath(name) {
 		return name
 	}
-	return r.File.Name()
+	return r.source.Input.Path
 }
 
 // diffCommand returns the commands that name the objects. Without a direct way to the API server, they need a second snapshot.

@@ -9,7 +9,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/kubediff"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
@@ -32,12 +31,9 @@ func TestObjectLoss(t *testing.T) {
 		"no answer":  {topology.Serving, kubediff.Answer{Stopped: "refused"}, "^Objects Unknown: .*refused$"},
 		"incomplete": {topology.Serving, partial, "etcd on cp1 Incomplete: too slow; not completely compared: .*Removed: at least 1 namespace the whole namespace payroll Reverted: unknown"},
 	} {
-		f, err := snapshot.OpenContext(t.Context(), file)
-		kit.Must(t, err)
-		t.Cleanup(func() { f.Close() })
 		plane := &topology.ControlPlane{Nodes: []topology.Node{{Name: "cp1", Host: "cp1", State: tc.state, Member: &topology.Member{}, Report: &topology.Report{System: "1"}}}}
 		r := &plannedRestore{
-			Planned: &clusterrestore.Planned{Plane: plane, Plan: &clusterrestore.Plan{}, File: f}, cluster: &cli.ClusterOptions{Options: cli.NewOptions()},
+			Plan: &clusterrestore.Plan{}, Plane: plane, source: openSource(t, file), cluster: &cli.ClusterOptions{Options: cli.NewOptions()},
 			fleet: fleettest.New(&fleettest.Node{Host: "cp1", Answer: func([]string) (any, error) { return tc.answer.Pack() }}),
 		}
 		var p output.Page

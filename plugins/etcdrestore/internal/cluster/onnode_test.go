@@ -71,20 +71,27 @@ var errNoJob = &transport.ExitError{Code: 1, Message: "no job"}
 
 func (jobless) Leave(context.Context, transport.Job) error { return errNoJob }
 
-func planOn(t *testing.T, p *fleettest.Plane, r clusterrestore.Choices) (_ *clusterrestore.Planned, err error) {
-	var file *snapshot.File
-	if !r.OnNode() {
-		file, err = clusterrestore.OpenSnapshot(t.Context(), r, nil)
-		kit.Must(t, err)
-		t.Cleanup(func() { file.Close() })
+// openSource opens a local snapshot until the end of the test.
+func openSource(t *testing.T, path string) *clusterrestore.Source {
+	source := clusterrestore.NewSource(snapshot.Input{Path: path}, nil)
+	t.Cleanup(source.Close)
+	kit.Must(t, source.Open(t.Context(), nil))
+	return source
+}
+
+// planOn plans the restore of a local path or NODE:PATH. stored may be nil.
+func planOn(t *testing.T, p *fleettest.Plane, in snapshot.Input, stored *clusterrestore.Plan) (*clusterrestore.Plan, error) {
+	r := clusterrestore.Request{Source: clusterrestore.NewSource(in, stored), Stored: stored}
+	if !r.Source.OnNode() {
+		r.Source = openSource(t, in.Path)
 	}
 	o, _ := saver(t, "")
 	f := fleettest.New(jobless{p.Nodes[0]}, jobless{p.Nodes[1]}, jobless{p.Nodes[2]})
-	return clusterrestore.SurveyAndPlan(t.Context(), f, file, r, advice{ClusterOptions: &o.ClusterOptions})
+	return clusterrestore.SurveyAndPlan(t.Context(), f, r, advice{ClusterOptions: &o.ClusterOptions})
 }
 
 // runUntilJobs does everything of a run that moves data.
-func runUntilJobs(t *testing.T, plan *clusterrestore.Planned) error {
+func runUntilJobs(t *testing.T, plan *clusterrestore.Plan) error {
 	_ = plan.Check(t.Context()) // the checks for a kubelet fail
 	o, _ := saver(t, "")
 	shown := o.NewRunProgress(plan.ID(), plan.Names())
@@ -142,15 +149,15 @@ func TestSnapshotOnNode(t *testing.T) {
 	for name, text := range map[string][]byte{"s.zst": packed.Bytes(), "damaged": damaged, "db": content[:len(content)-snapshot.TrailerSize], "text": []byte("hello")} {
 		kit.Must(t, os.WriteFile(filepath.Join(root, "etc", name), text, 0o600))
 	}
-	local, err := planOn(t, p, clusterrestore.Choices{Snapshot: path})
+	local, err := planOn(t, p, snapshot.Input{Path: path}, nil)
 	kit.Must(t, err)
 
 	for _, name := range []string{"s.db", "s.zst"} {
-		plan, err := planOn(t, p, clusterrestore.Choices{Snapshot: "host2:/backups/" + name})
+		plan, err := planOn(t, p, snapshot.Input{Path: "host2:/backups/" + name}, nil)
 		kit.Must(t, err)
 		p.CheckClean(t)
 		want := local.Decision.Snapshot
-		want.Path, want.Taken = "host2:/backups/"+name, plan.Remote.Taken
+		want.Path, want.Taken = "host2:/backups/"+name, plan.Request.Source.Described.Taken
 		if got := plan.Decision.Snapshot; fmt.Sprint(got, plan.Notes) != fmt.Sprint(want, local.Notes) {
 			t.Errorf("on the node: %+v %v\nlocal: %+v %v", got, plan.Notes, want, local.Notes)
 		}
@@ -163,20 +170,19 @@ func TestSnapshotOnNode(t *testing.T) {
 		"host2:/etc/damaged": snapshot.ErrCorrupt, "host2:/etc/db": snapshot.ErrNoTrailer, "host2:/etc/text": snapshot.ErrNotSnapshot,
 		"host2:/etc": snapshot.ErrNotSnapshot, "host2:/none/s.db": fs.ErrNotExist, "host9:/etc/s.db": topology.ErrChoice,
 	} {
-		_, err := planOn(t, p, clusterrestore.Choices{Snapshot: name})
+		_, err := planOn(t, p, snapshot.Input{Path: name}, nil)
 		if text := fmt.Sprint(err, "; ", hint.Of(err)); !errors.Is(err, want) || hint.Of(err) == "" || strings.Contains(text, root) {
 			t.Errorf("%s: %s", name, text)
 		}
 	}
 
-	stored := clusterrestore.Choices{Snapshot: "host2:/etc/db", Stored: local.Plan, SkipHashCheck: true}
-	plan, err := planOn(t, p, stored)
+	plan, err := planOn(t, p, snapshot.Input{Path: "host2:/etc/db", SkipHashCheck: true}, local)
 	kit.Must(t, err, os.Truncate(filepath.Join(root, "etc", "db"), 4096))
 	if err := runUntilJobs(t, plan); !strings.Contains(fmt.Sprint(err), "has changed since it was checked") {
 		t.Errorf("changed after the plan: %v", err)
 	}
-	stored.Snapshot, local.Decision.Snapshot.SHA256 = "host2:/etc/s.db", "other"
-	if _, err := planOn(t, p, stored); !errors.Is(err, dbrestore.ErrOther) {
+	local.Decision.Snapshot.SHA256 = "other"
+	if _, err := planOn(t, p, snapshot.Input{Path: "host2:/etc/s.db"}, local); !errors.Is(err, dbrestore.ErrOther) {
 		t.Errorf("the plan of another snapshot: %v", err)
 	}
 	p.Put(t, 1)
@@ -246,10 +252,10 @@ func TestDataCrossesOnce(t *testing.T) {
 
 	p.Cluster.Kill(t)
 	file := download(func() {})
-	plan, err := planOn(t, p, clusterrestore.Choices{Snapshot: file})
+	plan, err := planOn(t, p, snapshot.Input{Path: file}, nil)
 	kit.Must(t, err)
-	kit.Must(t, clusterrestore.EstimateTransfer(t.Context(), fleettest.New(p.All().All...), plan.Plan, plan.File, plan.Request))
-	if got := plan.Estimates.Transfer; *got != *fleet.EstimatePass(plan.File.Size(), 3) {
+	kit.Must(t, plan.EstimateTransfer(t.Context(), fleettest.New(p.All().All...)))
+	if got := plan.Estimates.Transfer; *got != *fleet.EstimatePass(plan.Decision.Snapshot.Size, 3) {
 		t.Errorf("the estimate has an upload: %+v", got)
 	}
 	kit.Must(t, runUntilJobs(t, plan))
@@ -258,7 +264,7 @@ func TestDataCrossesOnce(t *testing.T) {
 
 	kit.Must(t, os.CopyFS(filepath.Join(p.Nodes[0].Root, "copy"), os.DirFS(p.Cluster.Members[0].DataDir)))
 	kit.Must(t, saveTo(t.Context(), t, p.All(), "host1:/copy.db", "host1:/copy"))
-	_, err = planOn(t, p, clusterrestore.Choices{Snapshot: "host1:/copy.db"})
+	_, err = planOn(t, p, snapshot.Input{Path: "host1:/copy.db"}, nil)
 	kit.Must(t, err)
 	checkBytes(t, p, 500_000)
 	p.CheckClean(t)

@@ -13,8 +13,10 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -69,11 +71,10 @@ nodes have changed since it was made.`,
 type PlanOptions struct {
 	cli.ClusterOptions
 	ChoiceOptions
-	Source          string // path of a snapshot or a plan
-	Snapshot        string // current path of the plan's snapshot
+	Source          string         // path of a snapshot or a plan
+	Snapshot        snapshot.Input // --snapshot and --skip-hash-check
 	Mode            string
 	Destroyed       []string
-	SkipHashCheck   bool
 	IgnorePreflight []string
 	Downgrade       bool
 
@@ -93,10 +94,10 @@ func (o *PlanOptions) AddFlags(fs *pflag.FlagSet) {
 	o.ClusterOptions.AddFlags(fs)
 	o.StatefulSet.AddFlags(fs)
 	o.ChoiceOptions.AddFlags(fs)
-	fs.StringVar(&o.Snapshot, "snapshot", "", "the plan's snapshot `FILE`, if it was moved")
+	fs.StringVar(&o.Snapshot.Path, "snapshot", "", "the plan's snapshot `FILE`, if it was moved")
 	addModeFlag(fs, &o.Mode)
 	addDestroyedFlag(fs, &o.Destroyed)
-	fs.BoolVar(&o.SkipHashCheck, "skip-hash-check", false, "accept a copy of a database, which has no hash, after checking its structure")
+	fs.BoolVar(&o.Snapshot.SkipHashCheck, "skip-hash-check", false, "accept a copy of a database, which has no hash, after checking its structure")
 	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "`CHECKS` whose errors are only warnings, or all")
 	fs.BoolVar(&o.Downgrade, "downgrade", false, cli.DowngradeUsage)
 	o.given = fs.Changed
@@ -147,11 +148,11 @@ func (o *PlanOptions) Run(ctx context.Context) error {
 
 // prepare makes the plan for the flags, or reads it, and calls use.
 func (o *PlanOptions) prepare(ctx context.Context, use func(restoration) error) (err error) {
-	r := clusterrestore.Choices{
-		Snapshot: o.Source, Choice: o.Choice(), Destroyed: o.Destroyed, SkipHashCheck: o.SkipHashCheck, Downgrade: o.Downgrade,
-		Mode: o.Mode, Ignore: o.IgnorePreflight, Estimate: o.estimate,
+	r := clusterrestore.Request{
+		Choice: o.Choice(), Destroyed: o.Destroyed, Downgrade: o.Downgrade, Mode: o.Mode, Ignore: o.IgnorePreflight, Estimate: o.estimate,
 	}
 
+	path := o.Source
 	if r.Text, err = o.planText(); err != nil {
 		return err
 	}
@@ -159,18 +160,19 @@ func (o *PlanOptions) prepare(ctx context.Context, use func(restoration) error) 
 		if r.Stored, err = targetOf(&o.ClusterOptions).decode(r.Text); err != nil {
 			return err
 		}
-		r.Snapshot = cmp.Or(o.Snapshot, r.Stored.Decision.Snapshot.Path)
+		path = cmp.Or(o.Snapshot.Path, r.Stored.Decision.Snapshot.Path)
 	}
 
-	if r.OnNode() {
-		err = o.StatefulSet.RefuseNodePaths(r.Snapshot)
+	if notation.IsNodePath(path) {
+		err = o.StatefulSet.RefuseNodePaths(path)
 	} else {
-		r.Snapshot, err = o.Archives.File(ctx, r.Snapshot)
+		path, err = o.Archives.File(ctx, path)
 	}
 	if err != nil {
 		return err
 	}
 
+	r.Source = clusterrestore.NewSource(snapshot.Input{Path: path, SkipHashCheck: o.Snapshot.SkipHashCheck}, r.Stored)
 	return withRestore(ctx, &o.ClusterOptions, r, use)
 }
 
@@ -182,12 +184,12 @@ func (o *PlanOptions) runCommand() string {
 // givenFlags returns the flags with which the plan was made, for a command that the user can paste.
 func (o *PlanOptions) givenFlags() string {
 	flags := hint.Command{}.Flag("exclude-node", o.ExcludeNode...).Flag("assert-destroyed", o.Destroyed...).Flag("ignore-preflight-errors", o.IgnorePreflight...)
-	for _, f := range []struct{ flag, value string }{{"members", o.Members}, {"snapshot", o.Snapshot}, {"data-dir-mode", o.Mode}} {
+	for _, f := range []struct{ flag, value string }{{"members", o.Members}, {"snapshot", o.Snapshot.Path}, {"data-dir-mode", o.Mode}} {
 		if o.given(f.flag) {
 			flags = flags.Flag(f.flag, f.value)
 		}
 	}
-	return flags.When(o.SkipHashCheck, "skip-hash-check").When(o.Downgrade, "downgrade").Words()
+	return flags.When(o.Snapshot.SkipHashCheck, "skip-hash-check").When(o.Downgrade, "downgrade").Words()
 }
 
 // planText returns the plan as JSON if the source is one, and otherwise nil. Flags that contradict the plan are an error.
@@ -197,7 +199,7 @@ func (o *PlanOptions) planText() ([]byte, error) {
 		return nil, err
 	}
 	switch {
-	case !planned && o.Snapshot != "":
+	case !planned && o.Snapshot.Path != "":
 		return nil, exitcode.Usage(fmt.Errorf("--snapshot can only be used with a plan, and %s is not a plan", o.Source))
 	case !planned:
 		return nil, nil

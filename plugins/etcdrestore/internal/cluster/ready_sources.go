@@ -12,7 +12,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/ready"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/archivepods"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 )
@@ -119,8 +118,8 @@ func (s readySources) Holders(ctx context.Context) ([]string, error) {
 	return key.Holders(), err
 }
 
-func (s readySources) Plan(ctx context.Context, f *fleet.Fleet, file *snapshot.File, request clusterrestore.Choices) (*clusterrestore.Plan, error) {
-	r, err := targetOf(s.ClusterOptions).plan(ctx, f, file, request)
+func (s readySources) Plan(ctx context.Context, f *fleet.Fleet, request clusterrestore.Request) (*clusterrestore.Plan, error) {
+	r, err := targetOf(s.ClusterOptions).plan(ctx, f, request)
 	if err != nil {
 		return nil, err
 	}

@@ -13,10 +13,12 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -101,7 +103,8 @@ type RecoverOptions struct {
 	Destroyed       []string
 	Mode            string
 
-	local *topology.Snapshot // describes Backup, if it is a local file
+	given *clusterrestore.Source // Backup, if it is a local file
+	local *topology.Snapshot     // describes that file
 
 	freshFor time.Duration // the constant of the same name; different in tests
 }
@@ -146,7 +149,9 @@ func (o *RecoverOptions) Run(ctx context.Context) error {
 	}
 
 	if o.Backup != "" && !notation.IsNodePath(o.Backup) {
-		o.local = &fleet.ReadSnapshots(ctx, o.Backup)[0]
+		o.given = clusterrestore.NewSource(snapshot.Input{Path: o.Backup}, nil)
+		defer o.given.Close()
+		o.local = new(fleet.ReadSnapshot(ctx, &o.given.Input))
 		if o.local.Err != nil {
 			return o.local.Err
 		}

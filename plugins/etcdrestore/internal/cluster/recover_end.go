@@ -128,7 +128,7 @@ func (r *recovering) backupProblems(ctx context.Context, plane *topology.Control
 		return nil
 	}
 
-	other, err := remedy.HasOtherCA(ctx, plane, r.local.Path)
+	other, err := remedy.HasOtherCA(ctx, plane, &r.given.Input)
 	if err != nil {
 		r.Say("warning: the CA of %s is not known: %v", r.Backup, err)
 		return nil

@@ -86,10 +86,10 @@ func TestEmptyFirstMember(t *testing.T) {
 	kit.Must(t, err)
 	first.Stop(t)
 	nodes := map[string]topology.Report{first.Name: *p.Survey(t).Node(first.Name).Report}
-	file, err := snapshot.OpenContext(t.Context(), backup)
-	kit.Must(t, err)
-	defer file.Close()
-	_, err = clusterrestore.Make(t.Context(), clusterrestore.Request{File: file, Nodes: nodes, Now: time.Now()})
+	source := clusterrestore.NewSource(snapshot.Input{Path: backup}, nil)
+	defer source.Close()
+	kit.Must(t, source.Open(t.Context(), nil))
+	_, err = clusterrestore.Make(t.Context(), clusterrestore.Request{Source: source, Nodes: nodes, Now: time.Now()})
 	if !errors.Is(err, preflight.ErrTwoQuorums) {
 		t.Errorf("has stored a key: got %v", err)
 	}

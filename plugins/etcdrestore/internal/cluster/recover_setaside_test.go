@@ -352,6 +352,7 @@ func (p *past) unusedBackup(t *testing.T) {
 	for event, want := range map[string]bool{"": false, "other-ca": true} {
 		p.arrange(t, "first runs "+event+", first runs, first runs")
 		r := newRecovering(t, p.early)
+		r.given = openSource(t, p.early)
 		r.local = &topology.Snapshot{Path: p.early}
 		r.addAdvice(t.Context(), p.Survey(t))
 		if got := slices.ContainsFunc(r.report.Problems, func(f topology.Finding) bool { return f.Kind == backupOfOtherCA }); got != want {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
-	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
@@ -18,8 +17,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -148,7 +145,7 @@ func (r *recovering) compact(ctx context.Context, s *screen, chosen *remedy.Reme
 
 // restore does all that changes nothing before the question, so that the screen has the real loss.
 func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Remedy) (err error) {
-	ctx = task.UrgentIf(ctx, true) // members that still serve have lost their data
+	r.fleet.Urgent = true // members that still serve have lost their data
 	switched := len(chosen.Stop) > 0
 	if switched {
 		if chosen, err = r.unlock(ctx, s, chosen); err != nil {
@@ -169,7 +166,7 @@ func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Reme
 		return err
 	}
 
-	search := &remedy.Search{Remedy: chosen, Fleet: r.fleet, Archives: archives, Argument: argument}
+	search := &remedy.Search{Remedy: chosen, Fleet: r.fleet, Archives: archives, Argument: argument, Given: r.given}
 	defer search.Close(ctx)
 	source, err := search.Best(ctx)
 	if err != nil {
@@ -179,11 +176,9 @@ func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Reme
 	accepted := s.Risks
 	s.setSource(source, search)
 
-	request := source.Request()
-	request.Plane = chosen.Plane
-	request.Destroyed = r.Destroyed
-	request.Ignore = r.IgnorePreflight
-	request.Mode = r.Mode
+	request := clusterrestore.Request{
+		Source: source.Snapshot(), Plane: chosen.Plane, Destroyed: r.Destroyed, Ignore: r.IgnorePreflight, Mode: r.Mode, Estimate: !r.Yes,
+	}
 
 	worse := slices.ContainsFunc(s.Risks, func(risk remedy.Risk) bool { return !slices.Contains(accepted, risk) })
 	return r.withPlan(ctx, request, func(plan restoration) error {
@@ -245,34 +240,24 @@ func (r *recovering) notBegun(chosen *remedy.Remedy, switched bool, err error) e
 }
 
 // withPlan plans a restore, and calls use.
-func (r *recovering) withPlan(ctx context.Context, request clusterrestore.Choices, use func(restoration) error) (err error) {
-	if loan := request.Loan; loan != nil && r.fleet.Set != nil { // a work pod that is replaced needs the snapshot again
+func (r *recovering) withPlan(ctx context.Context, request clusterrestore.Request, use func(restoration) error) error {
+	if loan := request.Source.Loan; loan != nil && r.fleet.Set != nil { // a work pod that is replaced needs the snapshot again
 		dir, err := scratch.New("")
 		if err != nil {
 			return err
 		}
 		defer dir.Discard()
 
-		request.Snapshot = filepath.Join(dir.Path, "salvaged.db")
-		request.Loan = nil
-		if err := loan.Fetch(ctx, loan.Node.Name(), request.Snapshot, func(string) error { return nil }); err != nil {
+		path := filepath.Join(dir.Path, "salvaged.db")
+		if err := loan.Fetch(ctx, loan.Node.Name(), path, func(string) error { return nil }); err != nil {
 			return err
 		}
-
 		loan.Drop(ctx)
-		ctx = wrapping.AssumeSums(ctx, request.Snapshot, loan.Sums()) // Fetch has compared them
-	}
 
-	var file *snapshot.File
-	if !request.OnNode() {
-		if file, err = openSnapshot(ctx, &r.ClusterOptions, request); err != nil {
-			return err
-		}
-		defer file.Close()
+		request.Source = request.Source.Downloaded(path) // Fetch has compared the sums
+		defer request.Source.Close()
 	}
-
-	request.Estimate = !r.Yes
-	return withPlan(ctx, &r.ClusterOptions, r.fleet, file, request, use)
+	return withPlan(ctx, &r.ClusterOptions, r.fleet, request, use)
 }
 
 // record adds the result of a run to the report. A restore has checked the control plane, so nothing follows it.

@@ -10,16 +10,18 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/host/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // plannedRestore is the restoration of hosts.
 type plannedRestore struct {
-	*clusterrestore.Planned
+	*clusterrestore.Plan
+	Plane   *topology.ControlPlane // before the restore
+	source  *clusterrestore.Source
 	cluster *cli.ClusterOptions
 	fleet   *fleet.Fleet
 	loss    *objectLoss   // nil if it was not computed
@@ -29,15 +31,15 @@ type plannedRestore struct {
 	backup *scheduledBackup // nil if there is none, and before check
 }
 
-// withRestore reads the snapshot, connects to the nodes, makes the plan, and calls use.
-func withRestore(ctx context.Context, o *cli.ClusterOptions, request clusterrestore.Choices, use func(restoration) error) (err error) {
-	var file *snapshot.File
-	if !request.OnNode() {
+// withRestore reads the snapshot, connects to the nodes, makes the plan, and calls use. It closes the source.
+func withRestore(ctx context.Context, o *cli.ClusterOptions, request clusterrestore.Request, use func(restoration) error) error {
+	source := request.Source
+	defer source.Close()
+	if !source.OnNode() { // a wrong file is reported before any connection is made
 		defer request.BeginEstimate(ctx)()
-		if file, err = openSnapshot(ctx, o, request); err != nil {
+		if err := openLocal(ctx, o, source); err != nil {
 			return err
 		}
-		defer file.Close()
 	}
 
 	over := o.Waiting("the nodes to report their state")
@@ -51,46 +53,52 @@ func withRestore(ctx context.Context, o *cli.ClusterOptions, request clusterrest
 
 	archives := &cli.NodeArchives{Access: &o.Archives, Fleet: f}
 	defer archives.Close()
-	if request.Snapshot, err = archives.Resolve(ctx, request.Snapshot); err != nil {
+	if source.OnNode() {
+		path, err := archives.Resolve(ctx, source.Name)
+		if err != nil {
+			return err
+		}
+		if path != source.Name { // it is an archive
+			request.Source = source.Downloaded(path)
+			defer request.Source.Close()
+		}
+	}
+	return withPlan(ctx, o, f, request, use)
+}
+
+// openLocal opens and verifies a snapshot on this machine. It does nothing if the source is on a node, or already open.
+func openLocal(ctx context.Context, o *cli.ClusterOptions, s *clusterrestore.Source) error {
+	if s.OnNode() || s.File != nil {
+		return nil
+	}
+	if name := o.Archives.Name(s.Input.Path); name != s.Input.Path {
+		s.Name = name
+	}
+	reporter := o.Reporter(o.Streams)
+	defer reporter.Finish()
+	return s.Open(ctx, reporter)
+}
+
+// withPlan makes the plan, and calls use.
+func withPlan(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, request clusterrestore.Request, use func(restoration) error) error {
+	if err := openLocal(ctx, o, request.Source); err != nil {
 		return err
 	}
 
-	if file == nil && !request.OnNode() {
-		if file, err = openSnapshot(ctx, o, request); err != nil {
-			return err
-		}
-		defer file.Close()
-	}
-	return withPlan(ctx, o, f, file, request, use)
-}
-
-func openSnapshot(ctx context.Context, o *cli.ClusterOptions, request clusterrestore.Choices) (*snapshot.File, error) {
-	reporter := o.Reporter(o.Streams)
-	defer reporter.Finish()
-	return clusterrestore.OpenSnapshot(ctx, request, reporter)
-}
-
-// withPlan makes the plan, and calls use. file is nil if the snapshot is on a node.
-func withPlan(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, file *snapshot.File, request clusterrestore.Choices, use func(restoration) error) error {
 	what := "the nodes to report their state"
-	if file == nil {
+	if request.Source.OnNode() {
 		what += ", and to check the snapshot"
 	}
-
 	over := o.Waiting(what)
-	r, err := targetOf(o).plan(ctx, f, file, request)
+	r, err := targetOf(o).plan(ctx, f, request)
 	over()
 	if err != nil {
 		return err
 	}
 
-	if planned := &r.report().plan.Decision.Snapshot; request.Stored == nil {
-		planned.Path = o.Archives.Name(planned.Path)
-	}
-
 	if request.Estimate {
-		over := o.Waiting("the bandwidth measurement")
-		err := clusterrestore.EstimateTransfer(ctx, f, r.report().plan, file, request)
+		over := o.Waiting("the estimate of the upload")
+		err := r.report().plan.EstimateTransfer(ctx, f)
 		over()
 		if err != nil {
 			return err
@@ -101,9 +109,12 @@ func withPlan(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, file *
 
 func (onHosts) decode(plan []byte) (*clusterrestore.Plan, error) { return clusterrestore.Decode(plan) }
 
-func (o onHosts) plan(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r clusterrestore.Choices) (restoration, error) {
-	plan, err := clusterrestore.SurveyAndPlan(ctx, f, file, r, advice{ClusterOptions: o.ClusterOptions})
-	return &plannedRestore{Planned: plan, cluster: o.ClusterOptions, fleet: f}, err
+func (o onHosts) plan(ctx context.Context, f *fleet.Fleet, r clusterrestore.Request) (restoration, error) {
+	plan, err := clusterrestore.SurveyAndPlan(ctx, f, r, advice{ClusterOptions: o.ClusterOptions})
+	if err != nil {
+		return nil, err
+	}
+	return &plannedRestore{Plan: plan, Plane: plan.Request.Plane, source: r.Source, cluster: o.ClusterOptions, fleet: f}, nil
 }
 
 func (r *plannedRestore) question() string {
@@ -112,9 +123,9 @@ func (r *plannedRestore) question() string {
 
 func (r *plannedRestore) report() clusterPlanReport {
 	return clusterPlanReport{
-		plan: r.Planned.Plan, plane: r.Plane, now: r.Plane.Time, loss: r.loss, losses: r.losses, asked: r.checked, stored: r.Request.Stored != nil, upgraded: r.KeepsUpgrade(),
+		plan: r.Plan, plane: r.Plane, now: r.Plane.Time, loss: r.loss, losses: r.losses, asked: r.checked, stored: r.Request.Stored != nil, upgraded: r.KeepsUpgrade(),
 		serves: r.Plane.Verdict.Serving >= max(r.Plane.Verdict.Quorum, 1), onlyEtcd: !hasAPIServer(r.Plane), divergent: r.Divergent,
-		hasOldData: hasOldData(r.Plane), pause: pauseWarning(r.Plane, r.Planned.Plan), unschedules: r.backup.warning(),
+		hasOldData: hasOldData(r.Plane), pause: pauseWarning(r.Plane, r.Plan), unschedules: r.backup.warning(),
 	}
 }
 
@@ -190,7 +201,7 @@ func (r *plannedRestore) run(ctx context.Context, s settings.Settings, hooks []h
 	options.Hooks = &hookRunner{hooks, r.ID(), r.Names(), progress, progress.Hook, progress.Warn}
 	result, err := r.Run(ctx, options)
 	progress.Close()
-	return finish(ctx, r.cluster, r.fleet, result, r.Planned.Plan, r.Plane, r.backup, err)
+	return finish(ctx, r.cluster, r.fleet, result, r.Plan, r.Plane, r.backup, err)
 }
 
 // reachTimeout is the time limit for a node that does not answer before anything is stopped.

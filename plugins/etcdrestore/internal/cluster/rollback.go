@@ -130,13 +130,13 @@ func (o *RollbackOptions) toOldData(ctx context.Context, run string) error {
 		return end.print(&o.ClusterOptions, err)
 	}
 
-	if request.Loan != nil {
+	if source := request.Source; source != nil && source.Loan != nil {
 		defer leaveRun(ctx, &o.ClusterOptions, f)
-		defer request.Loan.Drop(ctx)
+		defer source.Loan.Drop(ctx)
 		if err != nil {
 			return err
 		}
-		return withPlan(ctx, &o.ClusterOptions, f, nil, request, use)
+		return withPlan(ctx, &o.ClusterOptions, f, request, use)
 	}
 
 	if o.download != nil {
@@ -183,7 +183,7 @@ func (onHosts) history(ctx context.Context, f *fleet.Fleet) (nodeapi.History, er
 	return f.History(ctx)
 }
 
-func (onHosts) oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, run string) (r clusterrestore.Choices, err error) {
+func (onHosts) oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, run string) (r clusterrestore.Request, err error) {
 	plan, err := clusterrestore.AwaitOldDataPlan(ctx, f, run, o.ExcludeNode, o.Settings.Watch)
 	if err != nil {
 		return r, err
@@ -194,15 +194,17 @@ func (onHosts) oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, 
 		f.Say("warning: %s", text)
 	}
 
-	r = clusterrestore.Choices{RollbackOf: plan.Found.Run, Choice: topology.Choice{Exclude: o.ExcludeNode}}
+	r = clusterrestore.Request{RollbackOf: plan.Found.Run, Choice: topology.Choice{Exclude: o.ExcludeNode}}
 	r.WasSplit = len(plan.Found.OldClusters) > 0
 	if plan.ReplacedManifests() {
 		r.ManifestsOf = plan.Found.Run
 	}
 
-	if r.Loan, err = plan.Run(ctx); err != nil {
+	loan, err := plan.Run(ctx)
+	if err != nil {
 		return r, err
 	}
+	r.Source = clusterrestore.LoanSource(loan)
 	if len(plan.Stuck) == 0 {
 		return r, nil
 	}

@@ -106,14 +106,14 @@ func (r *plannedRestore) readRecorded(ctx context.Context, access *archivecmd.Ac
 
 // removalOf returns the effect of the restore on the scheduled backup, or "".
 func (r *plannedRestore) removalOf(ctx context.Context, b *scheduledBackup) string {
-	if notation.IsNodePath(r.Request.Snapshot) {
-		return "if the snapshot is from before archive install, the restore removes the scheduled backup to " + b.url
-	}
-	if r.File == nil { // the data of a member
+	if r.source.Loan != nil { // the data of a member
 		return ""
 	}
+	if r.source.OnNode() {
+		return "if the snapshot is from before archive install, the restore removes the scheduled backup to " + b.url
+	}
 
-	file, err := r.File.Again()
+	file, err := r.source.File.Again()
 	if err != nil {
 		return ""
 	}

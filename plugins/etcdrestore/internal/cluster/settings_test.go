@@ -26,7 +26,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/node"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
@@ -140,9 +139,7 @@ func TestSettingsArrive(t *testing.T) {
 
 	path := filepath.Join(t.TempDir(), "s.db")
 	kit.Must(t, fixture.Write(path, fixture.Options{Keys: 10, Bytes: 1 << 16}))
-	file, err := snapshot.OpenContext(t.Context(), path)
-	kit.Must(t, err)
-	t.Cleanup(func() { file.Close() })
+	source := openSource(t, path)
 
 	options := func() *cli.ClusterOptions {
 		o, _ := saver(t, "")
@@ -160,8 +157,9 @@ func TestSettingsArrive(t *testing.T) {
 	}{
 		"run": {&run.Settings, run, encoded(nodePlan), false, func(ctx context.Context, w *realNode) error {
 			plan := &clusterrestore.Plan{APIVersion: clusterrestore.APIVersion, Kind: clusterrestore.Kind, Decision: d, Nodes: map[string]noderun.Part{"cp1": nodePlan.Node}}
-			planned := &clusterrestore.Planned{Plan: plan, Members: clusterrestore.Nodes{"cp1": w}, File: file, Plane: new(topology.ControlPlane)}
-			_, err := (&plannedRestore{Planned: planned, cluster: &run.ClusterOptions, fleet: fleettest.New(w)}).run(ctx, run.Settings, nil)
+			plan.Members = clusterrestore.Nodes{"cp1": w}
+			plan.Request.Source = source
+			_, err := (&plannedRestore{Plan: plan, Plane: new(topology.ControlPlane), cluster: &run.ClusterOptions, fleet: fleettest.New(w)}).run(ctx, run.Settings, nil)
 			return err
 		}},
 		"resume": {&resumed.Settings, resumed, encoded(nodePlan), true, func(ctx context.Context, w *realNode) error {

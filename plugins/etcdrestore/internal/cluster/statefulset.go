@@ -31,15 +31,15 @@ func (inSet) decode(text []byte) (*clusterrestore.Plan, error) {
 	return &plan.Plan, err
 }
 
-func (o inSet) plan(ctx context.Context, f *fleet.Fleet, file *snapshot.File, r clusterrestore.Choices) (restoration, error) {
-	plan, err := setrestore.NewRestore(ctx, f, file, r)
+func (o inSet) plan(ctx context.Context, f *fleet.Fleet, r clusterrestore.Request) (restoration, error) {
+	plan, err := setrestore.NewRestore(ctx, f, r)
 	return plannedSet{plan, o.ClusterOptions, f}, err
 }
 
 func (p plannedSet) check(ctx context.Context, _ bool) error { return p.Check(ctx) }
 
 func (p plannedSet) report() clusterPlanReport {
-	return clusterPlanReport{plan: &p.Plan.Plan, set: p.Restore, now: p.Plane.Time, asked: p.Checked, serves: p.Served, onlyEtcd: true, hasOldData: hasOldData(p.Plane)}
+	return clusterPlanReport{plan: &p.Plan.Plan, set: p.Restore, now: p.Request.Plane.Time, asked: p.Checked, serves: p.Served, onlyEtcd: true, hasOldData: hasOldData(p.Request.Plane)}
 }
 
 func (p plannedSet) question() string {
@@ -92,15 +92,16 @@ func (inSet) workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run s
 	return finishSet(ctx, &o.ClusterOptions, f, result, err)
 }
 
-func (inSet) oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, run string) (clusterrestore.Choices, error) {
+func (inSet) oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, run string) (clusterrestore.Request, error) {
 	dir, err := scratch.New("")
 	if err != nil {
-		return clusterrestore.Choices{}, hint.New(fmt.Errorf("create a temporary directory: %w", err), "set TMPDIR to a directory that you may write to")
+		return clusterrestore.Request{}, hint.New(fmt.Errorf("create a temporary directory: %w", err), "set TMPDIR to a directory that you may write to")
 	}
 	o.download = dir
 
-	r := clusterrestore.Choices{Snapshot: filepath.Join(dir.Path, "old-data.db"), RollbackOf: run, Abandon: run == f.Set.Record.Run}
-	return r, setrestore.SaveOldData(ctx, f, run, r.Snapshot, o.IgnorePreflight)
+	file := snapshot.Input{Path: filepath.Join(dir.Path, "old-data.db")}
+	r := clusterrestore.Request{Source: clusterrestore.NewSource(file, nil), RollbackOf: run, Abandon: run == f.Set.Record.Run}
+	return r, setrestore.SaveOldData(ctx, f, run, file.Path, o.IgnorePreflight)
 }
 
 func (inSet) prune(ctx context.Context, f *fleet.Fleet, r nodeapi.PruneRequest) (*nodeapi.Pruned, error) {

@@ -8,7 +8,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 )
 
@@ -17,14 +16,14 @@ type target interface {
 	// decode reads a plan of this kind.
 	decode(plan []byte) (*clusterrestore.Plan, error)
 	// plan plans a restore, and does not check it.
-	plan(context.Context, *fleet.Fleet, *snapshot.File, clusterrestore.Choices) (restoration, error)
+	plan(context.Context, *fleet.Fleet, clusterrestore.Request) (restoration, error)
 	// proceed continues or undoes a run. "" is the unfinished one.
 	proceed(ctx context.Context, o *ResumeOptions, run string, d direction) error
 	// workOn is like proceed, but uses existing connections, and returns the result.
 	workOn(ctx context.Context, o *ResumeOptions, f *fleet.Fleet, run string, d direction) (ending, error)
 	history(context.Context, *fleet.Fleet) (nodeapi.History, error)
 	// oldData saves the data that a run has replaced, and returns the request that restores it.
-	oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, run string) (clusterrestore.Choices, error)
+	oldData(ctx context.Context, o *RollbackOptions, f *fleet.Fleet, run string) (clusterrestore.Request, error)
 	planRejoin(ctx context.Context, o *RejoinOptions, f *fleet.Fleet, name string) (*plannedRejoin, error)
 	prune(context.Context, *fleet.Fleet, nodeapi.PruneRequest) (*nodeapi.Pruned, error)
 	// journals returns the report of a run, without the checks. "" is the last restore.

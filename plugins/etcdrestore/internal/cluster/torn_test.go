@@ -31,8 +31,10 @@ func TestTornCopies(t *testing.T) {
 		kit.Must(t, err, stream.Close(), os.WriteFile(file, text, 0o600))
 	}
 	for _, copied := range torn.Copies(t, whole, other) {
-		_, planned := clusterrestore.OpenSnapshot(t.Context(), clusterrestore.Choices{Snapshot: copied.File}, nil)
-		_, drilled := drill.Run(t.Context(), drill.Config{Snapshot: copied.File, Etcd: etcdtest.Binary(t, etcdtest.V37, "etcd")})
+		source := clusterrestore.NewSource(snapshot.Input{Path: copied.File}, nil)
+		planned := source.Open(t.Context(), nil)
+		source.Close()
+		_, drilled := drill.Run(t.Context(), drill.Config{Snapshot: &source.Input, Etcd: etcdtest.Binary(t, etcdtest.V37, "etcd")})
 		for _, err := range []error{planned, drilled} {
 			if err == nil || !strings.Contains(err.Error(), copied.Says) || err.Error() != planned.Error() {
 				t.Errorf("%s: %v, want %s", copied.Name, err, copied.Says)

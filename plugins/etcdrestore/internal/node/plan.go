@@ -24,7 +24,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
-	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -78,17 +77,16 @@ type NodePlanOptions struct {
 	Mode            string
 	Members         []string
 	Destroyed       []string
-	SkipHashCheck   bool
 	IgnorePreflight []string
 	Downgrade       bool
-	Snapshot        string // current path of the plan's snapshot
+	Snapshot        snapshot.Input // --snapshot and --skip-hash-check
 	WithoutSnapshot bool
 	Excerpt         string // excerpt of that snapshot
 
-	uploaded    bool   // a workstation has sent the snapshot for this run, so it was hashed on arrival
-	decidedHere bool   // this process makes the decision, for which it hashes the snapshot
-	manifestsOf string // ID of a restore whose replaced manifests return
-	rollbackOf  string // ID of the restore whose old data is the snapshot
+	input       *snapshot.Input // the snapshot; set by maker
+	uploaded    bool            // a workstation has sent the snapshot for this run, so it was hashed on arrival
+	manifestsOf string          // ID of a restore whose replaced manifests return
+	rollbackOf  string          // ID of the restore whose old data is the snapshot
 	given       func(flag string) bool
 }
 
@@ -101,8 +99,8 @@ func (o *NodePlanOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.Mode, "data-dir-mode", "", "`MODE`: manifest (point etcd.yaml at the new directory) or swap (exchange the directories); default: the mode that the next kubeadm upgrade supports")
 	fs.StringArrayVar(&o.Members, "member", nil, "another member of the new cluster, as `NAME=URL` with its peer URL (repeatable)")
 	fs.StringArrayVar(&o.Destroyed, "assert-destroyed", nil, "confirm that the old member `NAME` (or its host, peer URL or ID) will never run with its data again (repeatable)")
-	fs.BoolVar(&o.SkipHashCheck, "skip-hash-check", false, "accept a copy of a database, which has no hash, after checking its structure")
-	fs.StringVar(&o.Snapshot, "snapshot", "", "the plan's snapshot `FILE` on this node, if its path differs")
+	fs.BoolVar(&o.Snapshot.SkipHashCheck, "skip-hash-check", false, "accept a copy of a database, which has no hash, after checking its structure")
+	fs.StringVar(&o.Snapshot.Path, "snapshot", "", "the plan's snapshot `FILE` on this node, if its path differs")
 	fs.BoolVar(&o.Downgrade, "downgrade", false, cli.DowngradeUsage)
 	o.given = fs.Changed
 	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "`CHECKS` whose errors are only warnings, or all")
@@ -124,7 +122,7 @@ func (o *NodePlanOptions) Validate() error {
 		return errors.New("--rootfs is only for inspecting a node: a restore runs on the node itself")
 	case o.Excerpt != "" && !o.WithoutSnapshot:
 		return errors.New("--excerpt needs --without-snapshot")
-	case o.WithoutSnapshot && o.Snapshot != "":
+	case o.WithoutSnapshot && o.Snapshot.Path != "":
 		return errors.New("--without-snapshot and --snapshot exclude each other")
 	}
 
@@ -142,6 +140,7 @@ func (o *NodePlanOptions) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	defer o.input.Close()
 
 	facts, err := o.Look(ctx)
 	if err != nil {
@@ -174,17 +173,15 @@ func (o *NodePlanOptions) plan(ctx context.Context, facts *node.Facts, make make
 
 	request := preflight.Request{
 		Facts: facts, Node: o.Node(), Bump: true, Destroyed: o.Destroyed, Kubeconfigs: o.kubeconfigs(),
-		Snapshot: preflight.Snapshot{Path: o.Source, SkipHashCheck: o.SkipHashCheck, Progress: reporter},
+		Snapshot: preflight.Snapshot{Path: o.Source, Input: o.input, Progress: reporter},
 	}
 
 	if plan != nil {
 		d := &plan.Decision
 		request.Snapshot.Path = d.Snapshot.Path
 		request.Snapshot.SHA256 = d.Snapshot.SHA256
-		request.Snapshot.SkipHashCheck = d.Snapshot.SkipHashCheck
-		staged := o.uploaded && plan.Node.Mode != "" // staging hashes it before anything stops
-		if staged || o.decidedHere {
-			ctx = wrapping.AssumeSums(ctx, d.Snapshot.Path, wrapping.Sums{Database: d.Snapshot.SHA256})
+		if o.uploaded && plan.Node.Mode != "" { // staging hashes it before anything stops
+			o.input.Sums.Database = d.Snapshot.SHA256
 		}
 		if o.WithoutSnapshot {
 			request.Snapshot.Elsewhere = true
@@ -273,17 +270,17 @@ func (o *NodePlanOptions) maker(ctx context.Context) (maker, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case !planned && o.Snapshot != "":
+	case !planned && o.Snapshot.Path != "":
 		return nil, exitcode.Usage(fmt.Errorf("--snapshot can only be used with a plan, and %s is not a plan", o.Source))
 	case !planned && o.WithoutSnapshot:
 		return nil, exitcode.Usage(fmt.Errorf("--without-snapshot can only be used with a plan, and %s is not a plan", o.Source))
 	case !planned:
-		o.decidedHere = true
+		o.input = &snapshot.Input{Path: o.Source, SkipHashCheck: o.Snapshot.SkipHashCheck}
 		return o.make, nil
 	case o.Downgrade:
 		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --downgrade cannot change a plan", o.Source),
 			"if the plan was made with this flag, omit it; otherwise name the snapshot instead of the plan"))
-	case len(o.Members) > 0 || len(o.Destroyed) > 0 || o.SkipHashCheck:
+	case len(o.Members) > 0 || len(o.Destroyed) > 0 || o.Snapshot.SkipHashCheck:
 		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --member, --assert-destroyed, --skip-hash-check and --data-dir-mode cannot change a plan", o.Source), "omit these flags, or make another plan with node plan"))
 	}
 
@@ -297,8 +294,9 @@ func (o *NodePlanOptions) maker(ctx context.Context) (maker, error) {
 	} else if o.given("data-dir-mode") {
 		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --data-dir-mode cannot change a plan", o.Source), "omit the flag, or make another plan with node plan"))
 	}
+	o.input = plan.Input()
 	return func(ctx context.Context, facts *node.Facts) (*noderestore.Plan, error) {
-		return plan, plan.Adopt(ctx, facts)
+		return plan, plan.Adopt(ctx, facts, o.input)
 	}, nil
 }
 
@@ -307,19 +305,13 @@ func (o *NodePlanOptions) make(ctx context.Context, facts *node.Facts) (*noderes
 	if err := o.needsEtcd(facts, hint.Plugin("plan", o.Source)); err != nil {
 		return nil, err
 	}
-	plan, err := noderestore.Make(ctx, facts, noderestore.Request{
-		Snapshot: o.Source, SkipHashCheck: o.SkipHashCheck,
-		Members: o.Members, Destroyed: o.Destroyed,
-		Mode: noderun.Mode(o.Mode), Downgrade: o.Downgrade, ManifestsOf: o.manifestsOf, Now: time.Now(),
+	return noderestore.Make(ctx, facts, noderestore.Request{
+		Snapshot: o.input, Members: o.Members, Destroyed: o.Destroyed, Mode: noderun.Mode(o.Mode),
+		Downgrade: o.Downgrade, ManifestsOf: o.manifestsOf, RollbackOf: o.rollbackOf, Now: time.Now(),
 	})
-	if err != nil {
-		return nil, err
-	}
-	plan.Decision.RollbackOf = o.rollbackOf
-	return plan, nil
 }
 
-// read reads a plan, and sets the path of its snapshot if the user has given one.
+// read reads a plan for this node. It gets the path of the snapshot on this node, because the journal stores it for a resume.
 func (o *NodePlanOptions) read(ctx context.Context) (*noderestore.Plan, error) {
 	text, err := o.text(ctx)
 	if errors.Is(err, bounded.ErrTooLarge) {
@@ -338,7 +330,7 @@ func (o *NodePlanOptions) read(ctx context.Context) (*noderestore.Plan, error) {
 	}
 
 	if !o.WithoutSnapshot {
-		path := cmp.Or(o.Snapshot, plan.Decision.Snapshot.Path)
+		path := cmp.Or(o.Snapshot.Path, plan.Decision.Snapshot.Path)
 		if path, err = o.Archives.File(ctx, path); err != nil {
 			return nil, err
 		}

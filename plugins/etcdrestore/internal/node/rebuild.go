@@ -96,7 +96,9 @@ func (o *NodeRebuildOptions) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	f, err := snapshot.OpenContext(ctx, file)
+	in := &snapshot.Input{Path: file}
+	defer in.Close()
+	f, err := in.Open(ctx)
 	if err != nil {
 		return err
 	}
@@ -134,6 +136,7 @@ func (o *NodeRebuildOptions) Run(ctx context.Context) error {
 	}
 
 	return o.begin(ctx, o.Settings, func(folder *journal.Folder, work noderun.Options) (*journal.Run, error) {
+		work.Snapshot = in
 		return noderebuild.Run(ctx, folder, plan, work)
 	})
 }

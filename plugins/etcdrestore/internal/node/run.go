@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
@@ -63,8 +62,6 @@ type NodeRunOptions struct {
 	Settings settings.Settings
 	Yes      bool
 	OrResume bool
-
-	urgent bool
 }
 
 func newNodeRunOptions(n *NodeOptions) *NodeRunOptions {
@@ -81,13 +78,6 @@ func (o *NodeRunOptions) AddFlags(fs *pflag.FlagSet) {
 	for _, name := range []string{"hold", "or-resume", "without-snapshot"} { // only used by workstations
 		fs.Lookup(name).Hidden = true
 	}
-	addUrgentFlag(fs, &o.urgent)
-}
-
-// addUrgentFlag adds the flag with which a workstation reports an outage.
-func addUrgentFlag(fs *pflag.FlagSet, value *bool) {
-	fs.BoolVar(value, task.UrgentFlag, false, "the cluster is down: do not lower the priority")
-	fs.Lookup(task.UrgentFlag).Hidden = true
 }
 
 // Validate reports invalid and conflicting flags.
@@ -100,13 +90,13 @@ func (o *NodeRunOptions) Validate() error {
 
 // Run restores this node.
 func (o *NodeRunOptions) Run(ctx context.Context) error {
-	ctx = task.UrgentIf(ctx, o.urgent)
 	o.uploaded = o.OrResume
 
 	make, err := o.maker(ctx)
 	if err != nil {
 		return err
 	}
+	defer o.input.Close()
 	if o.OrResume {
 		begun, err := o.resume(ctx)
 		if err != nil {
@@ -138,6 +128,7 @@ func (o *NodeRunOptions) Run(ctx context.Context) error {
 	}
 
 	return o.begin(ctx, o.Settings, func(folder *journal.Folder, work noderun.Options) (*journal.Run, error) {
+		work.Snapshot = o.input
 		return noderestore.Run(ctx, folder, plan, work)
 	})
 }

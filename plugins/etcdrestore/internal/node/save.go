@@ -27,7 +27,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot/savefile"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
-	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -240,7 +239,7 @@ func (o *NodeSaveOptions) saveLive(ctx context.Context, f *node.Facts) error {
 	reporter.Finish() // the result is printed below the progress
 	o.printWarnings(status.Auth.Warnings())
 	assured.Warnings = append(assured.Warnings, status.Auth.Warnings()...)
-	file, err := o.lent(ctx, wrapping.FileSum(ctx, saved.SHA256))
+	file, err := o.lent(ctx, saved.FileSHA256)
 	if err != nil {
 		return err
 	}
@@ -314,7 +313,7 @@ func (o *NodeSaveOptions) salvageFrom(ctx context.Context, src salvage.Source, p
 		return o.explainSalvage(report, err)
 	}
 
-	file, err := o.lent(ctx, wrapping.FileSum(ctx, report.SHA256))
+	file, err := o.lent(ctx, report.FileSHA256)
 	if err != nil {
 		return err
 	}

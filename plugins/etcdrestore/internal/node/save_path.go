@@ -6,7 +6,6 @@ import (
 	"os"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
-	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
@@ -22,7 +21,9 @@ func (o *NodeSaveOptions) savePath(ctx context.Context) error {
 		return o.salvageFrom(ctx, salvage.Source{Dir: from}, o.path)
 	}
 
-	file, err := clusterrestore.OpenSnapshot(ctx, clusterrestore.Choices{Snapshot: from, SkipHashCheck: true}, nil)
+	in := &snapshot.Input{Path: from, SkipHashCheck: true}
+	defer in.Close()
+	file, err := in.Verify(ctx, nil)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/link/agent"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
@@ -34,6 +33,8 @@ func (o *NodeSaveOptions) lent(ctx context.Context, sum string) (*nodeapi.LentFi
 	return &nodeapi.LentFile{Path: f.Path, Size: f.Size, SHA256: f.SHA256}, nil
 }
 
+const urgentUsage = "the cluster is down: do not lower the priority"
+
 // NewCmdNodeReceive returns the command "node receive", which transport.Send runs.
 func NewCmdNodeReceive(n *NodeOptions) *cobra.Command {
 	o := &NodeReceiveOptions{NodeOptions: n}
@@ -49,14 +50,14 @@ whether the file is complete.`,
 			if err := o.File.Check(); err != nil {
 				return command.UsageError(cmd, err)
 			}
-			return o.Run(task.UrgentIf(cmd.Context(), o.urgent))
+			return o.Run(cmd.Context())
 		},
 	}
 
 	cmd.Flags().Int64Var(&o.File.Size, "size", -1, "size of the file, in `BYTES`")
 	cmd.Flags().StringVar(&o.File.SHA256, "sha256", "", "`SHA256` of the file, in hexadecimal")
 	cmd.Flags().StringVar(&o.from, "from", "", "get the data from node send --listen on `HOST`, whose output is the input")
-	addUrgentFlag(cmd.Flags(), &o.urgent)
+	cmd.Flags().BoolVar(&o.File.Urgent, "urgent", false, urgentUsage)
 	return cmd
 }
 
@@ -65,8 +66,7 @@ type NodeReceiveOptions struct {
 	*NodeOptions
 	File transport.File
 
-	from   string
-	urgent bool
+	from string
 }
 
 // Run receives the file.
@@ -99,7 +99,7 @@ func NewCmdNodeSend(n *NodeOptions) *cobra.Command {
 			if (o.listen == "") != (o.admit == "") {
 				return command.UsageError(cmd, errors.New("--listen and --admit need each other"))
 			}
-			return o.Run(task.UrgentIf(cmd.Context(), o.urgent))
+			return o.Run(cmd.Context())
 		},
 	}
 
@@ -107,7 +107,7 @@ func NewCmdNodeSend(n *NodeOptions) *cobra.Command {
 	cmd.Flags().BoolVar(&o.dense, "dense", false, "compress for a slow link, in a format of this program")
 	cmd.Flags().StringVar(&o.listen, "listen", "", "send the file to another node, which connects to `HOST`")
 	cmd.Flags().StringVar(&o.admit, "admit", "", "`FINGERPRINT` that node receive --from has printed on that node")
-	addUrgentFlag(cmd.Flags(), &o.urgent)
+	cmd.Flags().BoolVar(&o.urgent, "urgent", false, urgentUsage)
 	return cmd
 }
 
@@ -137,7 +137,7 @@ func (o *NodeSendOptions) Run(ctx context.Context) error {
 
 	switch {
 	case o.listen != "":
-		return files.Offer(ctx, o.File, o.Offset, o.listen, o.admit, o.Streams.Out)
+		return files.Offer(ctx, transport.File{Path: o.File, Urgent: o.urgent}, o.Offset, o.listen, o.admit, o.Streams.Out)
 	case o.dense:
 		return files.SendDense(ctx, o.File, o.Offset, o.Streams.Out)
 	}
