@@ -123,12 +123,10 @@ func (r *reader) testSnapshotAndLog(t *testing.T) {
 	r.damage(t, func(db []byte) { clear(db) }, r.node)
 	requireText(t, r.work.Shell(t, "kubectl etcd-restore status night.db -o json"+r.sshFlags).Stdout, "replays it on night.db", "restore recover night.db")
 
-	// The section "After a power failure" stops the kubelet for the first two steps.
+	// The section "After a power failure" stops the kubelet, and the restore starts it.
 	names := []string{"NODES='" + r.sshFlags + "'", "SNAPSHOT=by-runbook.db", "OPTIONS='--base night.db'", "EXCLUDE=", "DESTROYED="}
 	r.node.Must(t, "systemctl", "stop", "kubelet")
-	output := pasteSteps(t, shellOf(r.work), quorumLost, 1, 2, names...)
-	r.node.Must(t, "systemctl", "start", "--no-block", "kubelet")
-	output += pasteSteps(t, shellOf(r.work), quorumLost, 3, 99, names...)
+	output := pasteSteps(t, shellOf(r.work), quorumLost, 1, 99, names...)
 
 	requireText(t, output, "yes: it has every write in the WAL")
 	r.requireValue(t, "after-the-snapshot")
@@ -157,8 +155,6 @@ func (r *reader) testPartialRepair(t *testing.T) {
 	requireEqual(t, "the exit code without consent", 5, refused.Code)
 	requireText(t, refused.Stderr, garbled)
 	r.enter(t, pasted(t, refused.Stderr, "save partial.db --allow-data-loss"))
-	requireText(t, r.found, "systemctl start kubelet")
-	r.node.Must(t, "systemctl", "start", "kubelet")
 	awaitStatus(t, r.work, append(r.work.SSH(), "partial.db"), "PARTIAL")
 	plan := r.work.Shell(t, "kubectl etcd-restore plan partial.db"+r.sshFlags).Stdout
 	t.Log(refused.Stderr, plan)

@@ -248,7 +248,7 @@ func (c *ControlPlane) askToo(others []*Node) (a advice) {
 	if len(stale) > 0 {
 		a.On(decision.RestartKubelet, names(stale)...)
 		a.Append(removeIfGone(stale))
-		a.Sayf("Kubernetes has no node for %s: if the machine is running, restart its kubelet, which registers the node.", list(stale))
+		a.Sayf("etcd on %s was not reached, and Kubernetes has no node for it: if the machine is running, restart its kubelet.", list(stale))
 	}
 	return a
 }

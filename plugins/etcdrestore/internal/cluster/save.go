@@ -213,8 +213,7 @@ func (o *SaveOptions) acceptingLoss(plane *topology.ControlPlane) hint.Command {
 }
 
 // nextCommands returns the commands that prepare a restore of the file, and last the one that restores it.
-func (o *SaveOptions) nextCommands(plane *topology.ControlPlane) []string {
-	commands := o.startKubelets(plane)
+func (o *SaveOptions) nextCommands(plane *topology.ControlPlane) (commands []string) {
 	ownHosts := o.StatefulSet.Target == "" && !fleet.Managed(plane)
 	if ownHosts && plane.Verdict.State != topology.StateExternal && plane.BeforePlan() != "" {
 		commands = append(commands, "# some nodes are missing; this shows what a restore needs first", hint.Plugin("status").For(o))
@@ -242,22 +241,6 @@ func (o onHosts) afterSave(plane *topology.ControlPlane, file string) string {
 		restore = restore.Shell(exclusionFlags(plane))
 	}
 	return restore.For(o)
-}
-
-// startKubelets returns the commands that start the kubelets which were stopped for a repair. A restore needs them.
-func (o *SaveOptions) startKubelets(plane *topology.ControlPlane) (commands []string) {
-	for i := range plane.Nodes {
-		n := &plane.Nodes[i]
-		r := n.Report
-		if r == nil || r.Data.Remains == nil || n.Member == nil { // a restore leaves out nodes that are not members
-			continue
-		}
-		needsKubelet := r.Etcd.Runner().ByKubelet() && !r.Kubelet.Running
-		if needsKubelet && !fleet.Managed(plane) {
-			commands = append(commands, advice{ClusterOptions: &o.ClusterOptions}.on(n, "systemctl start kubelet"))
-		}
-	}
-	return commands
 }
 
 // clusterSavedReport is the output of save -o json.
