@@ -52,17 +52,6 @@ func TestOnlyMemberIsNotForced(t *testing.T) {
 	}
 }
 
-func TestKubeletStartsNoEmptyEvents(t *testing.T) {
-	t.Parallel()
-	for hasData, want := range map[bool]string{true: "cp3 start kubelet", false: ""} {
-		in := topologytest.Situation(t, 3, "cp3 stopped, cp3 no kubelet")
-		in.Answers[2].Report.Events = &topology.Events{Component: topology.Component{Name: "etcd-events"}, HasData: hasData}
-		if got := describeActions(choose(t, in)); got != want {
-			t.Errorf("with data: %t; got %q, want %q", hasData, got, want)
-		}
-	}
-}
-
 func TestStopKeepsLostFiles(t *testing.T) {
 	t.Parallel()
 	for _, inUse := range []bool{true, false} {

@@ -135,6 +135,9 @@ func (n *Node) plan(ctx context.Context, t Task) (*Plan, error) {
 	if err := Check(n.Report, t.Action); err != nil {
 		return nil, err
 	}
+	if err := n.Report.CheckEventsStart(); err != nil && StartsKubelet(t.Action) { // not in Check, because only a preview shows its reason
+		return nil, hint.New(err, "start the kubelet yourself; if that etcd has other members, first move its manifest out of %s", hint.Path(n.Report.Manifests.Path))
+	}
 	return table()[t.Kind].plan(ctx, n, t)
 }
 

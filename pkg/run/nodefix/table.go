@@ -92,8 +92,6 @@ func Check(r *topology.Report, a decision.Action) error {
 		return checkOtherUnit(r, a.Arg)
 	case startsForced(r, a):
 		return fmt.Errorf("its %w", safety.ErrForced)
-	case StartsKubelet(a) && r.CheckEventsStart() != nil:
-		return r.CheckEventsStart()
 	case row.startsEtcd != nil && row.startsEtcd(r, a.Arg):
 		return r.CheckStart()
 	}

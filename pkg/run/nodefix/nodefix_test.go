@@ -1,0 +1,28 @@
+package nodefix
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/host/node"
+	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
+)
+
+func TestKubeletStartsNoEmptyEvents(t *testing.T) {
+	t.Parallel()
+	report := topologytest.Situation(t, 3, "cp3 stopped, cp3 no kubelet").Answers[2].Report
+	report.Events = &topology.Events{Component: topology.Component{Name: node.EventsComponent}}
+	n := &Node{Facts: &node.Facts{Runs: node.Runs{Path: t.TempDir()}}, Report: report}
+
+	got := n.Preview(t.Context(), Task{Action: decision.Action{Kind: decision.StartKubelet}})
+	if !strings.Contains(got.Error, "etcd for events without its data") {
+		t.Errorf("got %+v", got)
+	}
+
+	report.Events.HasData = true
+	if err := report.CheckEventsStart(); err != nil {
+		t.Error(err)
+	}
+}
