@@ -2,7 +2,6 @@ package topology
 
 import (
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -23,15 +22,12 @@ func hasGivenUp(u *node.FailedUnit) bool { return u != nil && strings.HasPrefix(
 func (n *Node) retryEtcd(why cause) (a advice) {
 	r := n.Report
 	own := r.etcdProgram().facts()
-	deniesData := func(logged string) bool {
-		return strings.Contains(logged, "permission denied") && strings.Contains(logged, r.Data.Path)
-	}
 
 	switch {
 	case r.HasLeftover():
 		a.On(decision.EndLeftover, n.Name)
 	case why != crashing && why != outOfMemory:
-	case r.Etcd.Runner().BySystemd() && slices.ContainsFunc(own.Errors, deniesData): // as after a restore by root
+	case r.failure().DataDenied: // as after a restore by root
 		a.On(decision.GiveData, n.Name)
 	case r.mayEndForData():
 	case hasGivenUp(own.Unit):

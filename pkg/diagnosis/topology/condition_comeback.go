@@ -98,7 +98,9 @@ func (c *ControlPlane) startQuorum(stopped []*Node) comeback {
 	sure := started >= c.Verdict.Quorum
 
 	data, _ := dataClause(stopped)
-	unexplained := slices.ContainsFunc(stopped, func(n *Node) bool { return n.Report.whyStopped() == crashing })
+	unexplained := slices.ContainsFunc(stopped, func(n *Node) bool {
+		return n.Report.whyStopped() == crashing && !n.Report.failure().DataDenied
+	})
 	switch {
 	case doubt != "":
 		a.Say("a start may end the outage, but " + doubt)

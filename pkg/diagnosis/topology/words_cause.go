@@ -80,6 +80,9 @@ func (p program) clause(k cause) string {
 	case backingOff:
 		return p.name + " has ended, and has not recovered yet: " + p.ending()
 	case crashing:
+		if p.isEtcd() && r.failure().DataDenied {
+			return "etcd cannot start, because its data belongs to another user"
+		}
 		if p.isEtcd() { // its errors have their own lines
 			return "etcd is crash-looping"
 		}

@@ -101,6 +101,7 @@ func (l *inspector) addEtcdFailure(ctx context.Context, found *Failure) {
 	found.EtcdErrors = p.Errors
 	found.Etcd = p.Unit
 	found.Leftover = l.hasLeftover()
+	found.DataDenied = l.isDataDenied(ctx)
 }
 
 // hasLeftover returns the value of Failure.Leftover. It needs no log, which a container may lack.

@@ -28,6 +28,8 @@ type Failure struct {
 
 	Leftover bool `json:"leftover,omitempty"` // an etcd that is older than the end of etcd's last container has the database open
 
+	DataDenied bool `json:"dataDenied,omitempty"` // etcd's data belongs to another user, and the user of its unit cannot write it
+
 	ImageVersion string `json:"imageVersion,omitempty"` // of the etcd that would run, such as 3.6.4
 	DataVersion  string `json:"dataVersion,omitempty"`  // minor version of etcd that the data needs, such as 3.7
 
