@@ -195,7 +195,7 @@ func TestRecoverActsOnUnit(t *testing.T) {
 		requireRecovered(t, r.act(t, acceptActions))
 	})
 	t.Run("the data belongs to root", func(t *testing.T) {
-		n.Shell(t, `systemctl stop etcd; chown -R root: /var/lib/etcd; chmod -R a+rX /etc/ssl/etcd
+		n.Shell(t, `systemctl stop etcd; chown -R root: /var/lib/etcd; chmod -R a+rX /etc/ssl/etcd; mkdir -p /etc/systemd/system/etcd.service.d
 			printf '[Service]\nUser=nobody\nRestart=no\n' >/etc/systemd/system/etcd.service.d/once.conf
 			systemctl daemon-reload; systemctl start etcd || true; timeout 60 sh -c "until systemctl is-failed etcd; do sleep 0.1; done"`)
 		requireRecovered(t, r.act(t, acceptActions))
@@ -203,7 +203,7 @@ func TestRecoverActsOnUnit(t *testing.T) {
 	})
 	t.Run("no data", func(t *testing.T) {
 		n.Snapshot(t, snapshot)
-		n.Shell(t, "systemctl stop etcd; rm /etc/systemd/system/etcd.service.d/once.conf; systemctl daemon-reload")
+		n.Shell(t, "systemctl stop etcd; rm -f /etc/systemd/system/etcd.service.d/once.conf; systemctl daemon-reload")
 		applyOn(t, n, "move aside", "")
 		requireStaysStopped(t, n, "etcd", restore())
 		requireRecovered(t, r.act(t, " --yes --accept backup"))
