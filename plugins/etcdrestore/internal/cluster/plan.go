@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
@@ -20,8 +19,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
-	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // NewCmdPlan returns the command "plan".
@@ -100,7 +97,7 @@ func (o *PlanOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&o.Snapshot.SkipHashCheck, "skip-hash-check", false, "accept a copy of a database, which has no hash, after checking its structure")
 	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "`CHECKS` whose errors are only warnings, or all")
 	fs.BoolVar(&o.Downgrade, "downgrade", false, cli.DowngradeUsage)
-	o.given = fs.Changed
+	o.given = cli.Given(fs)
 }
 
 func (o *PlanOptions) registerCompletion(cmd *cobra.Command) error {
@@ -153,10 +150,14 @@ func (o *PlanOptions) prepare(ctx context.Context, use func(restoration) error) 
 	}
 
 	path := o.Source
-	if r.Text, err = o.planText(); err != nil {
+	file := cli.PlanFile{Path: o.Source, In: o.Streams.In, Given: o.given, Invalid: clusterrestore.ErrPlan}
+	if r.Text, err = file.Read(ctx); err != nil {
 		return err
 	}
 	if r.Text != nil {
+		if err := file.Refuse("data-dir-mode"); err != nil {
+			return err
+		}
 		if r.Stored, err = targetOf(&o.ClusterOptions).decode(r.Text); err != nil {
 			return err
 		}
@@ -190,43 +191,6 @@ func (o *PlanOptions) givenFlags() string {
 		}
 	}
 	return flags.When(o.Snapshot.SkipHashCheck, "skip-hash-check").When(o.Downgrade, "downgrade").Words()
-}
-
-// planText returns the plan as JSON if the source is one, and otherwise nil. Flags that contradict the plan are an error.
-func (o *PlanOptions) planText() ([]byte, error) {
-	planned, err := cli.IsPlan(o.Source)
-	if err != nil {
-		return nil, err
-	}
-	switch {
-	case !planned && o.Snapshot.Path != "":
-		return nil, exitcode.Usage(fmt.Errorf("--snapshot can only be used with a plan, and %s is not a plan", o.Source))
-	case !planned:
-		return nil, nil
-	}
-
-	if o.Downgrade {
-		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --downgrade cannot change a plan", o.Source),
-			"if the plan was made with this flag, omit it; otherwise name the snapshot instead of the plan"))
-	}
-	for _, flag := range []string{"exclude-node", "members", "assert-destroyed", "skip-hash-check", "data-dir-mode"} {
-		if o.given(flag) {
-			return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --%s cannot change a plan", o.Source, flag), "omit the flag, or make another plan"))
-		}
-	}
-
-	text, err := bounded.ReadFile(o.Source, bounded.File)
-	if errors.Is(err, bounded.ErrTooLarge) {
-		return nil, fmt.Errorf("%w: %w", clusterrestore.ErrPlan, err)
-	}
-	if err != nil {
-		return nil, err
-	}
-
-	if text, err = cli.PlanJSON(text); err != nil {
-		return nil, fmt.Errorf("%w: %w", clusterrestore.ErrPlan, err)
-	}
-	return text, nil
 }
 
 // addModeFlag adds --data-dir-mode to fs.

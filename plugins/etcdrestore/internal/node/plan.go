@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/host/downgrade"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
@@ -83,10 +82,11 @@ type NodePlanOptions struct {
 	WithoutSnapshot bool
 	Excerpt         string // excerpt of that snapshot
 
-	input       *snapshot.Input // the snapshot; set by maker
-	uploaded    bool            // a workstation has sent the snapshot for this run, so it was hashed on arrival
-	manifestsOf string          // ID of a restore whose replaced manifests return
-	rollbackOf  string          // ID of the restore whose old data is the snapshot
+	input       *snapshot.Input   // the snapshot; set by load
+	stored      *noderestore.Plan // set by load; nil if the source is a snapshot
+	uploaded    bool              // a workstation has sent the snapshot for this run, so it was hashed on arrival
+	manifestsOf string            // ID of a restore whose replaced manifests return
+	rollbackOf  string            // ID of the restore whose old data is the snapshot
 	given       func(flag string) bool
 }
 
@@ -102,7 +102,7 @@ func (o *NodePlanOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&o.Snapshot.SkipHashCheck, "skip-hash-check", false, "accept a copy of a database, which has no hash, after checking its structure")
 	fs.StringVar(&o.Snapshot.Path, "snapshot", "", "the plan's snapshot `FILE` on this node, if its path differs")
 	fs.BoolVar(&o.Downgrade, "downgrade", false, cli.DowngradeUsage)
-	o.given = fs.Changed
+	o.given = cli.Given(fs)
 	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "`CHECKS` whose errors are only warnings, or all")
 }
 
@@ -136,8 +136,7 @@ func (o *NodePlanOptions) Validate() error {
 
 // Run prints the plan, even if the checks fail.
 func (o *NodePlanOptions) Run(ctx context.Context) error {
-	make, err := o.maker(ctx)
-	if err != nil {
+	if err := o.load(ctx); err != nil {
 		return err
 	}
 	defer o.input.Close()
@@ -147,7 +146,7 @@ func (o *NodePlanOptions) Run(ctx context.Context) error {
 		return err
 	}
 
-	plan, report, err := o.plan(ctx, facts, make)
+	plan, report, err := o.plan(ctx, facts)
 	if plan != nil && !plan.Node.Empty() {
 		if err := o.Print(o.Streams.Out, planReport{plan, report, facts.Time}); err != nil {
 			return err
@@ -158,14 +157,14 @@ func (o *NodePlanOptions) Run(ctx context.Context) error {
 
 // plan makes a plan and runs the checks. If it cannot make a plan, it still runs all possible checks,
 // because they may find more problems.
-func (o *NodePlanOptions) plan(ctx context.Context, facts *node.Facts, make maker) (*noderestore.Plan, *preflight.Report, error) {
+func (o *NodePlanOptions) plan(ctx context.Context, facts *node.Facts) (*noderestore.Plan, *preflight.Report, error) {
 	if err := facts.Managed(); err != nil && facts.Root { // the checks are for a control plane that this program restores
 		return nil, nil, err
 	}
 
 	reporter := o.Reporter(o.Streams)
 	defer reporter.Finish()
-	plan, makeErr := make(ctx, facts)
+	plan, makeErr := o.make(ctx, facts)
 	final := []error{context.Canceled, nodeserver.ErrRole, noderestore.ErrPlan, noderun.ErrChanged, downgrade.ErrRefused}
 	if slices.ContainsFunc(final, func(err error) bool { return errors.Is(makeErr, err) }) {
 		return nil, nil, makeErr // the checks would check another state
@@ -260,48 +259,50 @@ func (o *NodePlanOptions) warn(report *preflight.Report) {
 	}
 }
 
-// maker returns a plan for a node.
-type maker func(context.Context, *node.Facts) (*noderestore.Plan, error)
-
-// maker returns the function that makes the plan, from a snapshot or a plan file. Flags that contradict
-// a plan file are an error.
-func (o *NodePlanOptions) maker(ctx context.Context) (maker, error) {
-	planned, err := cli.IsPlan(o.Source)
-	switch {
-	case err != nil:
-		return nil, err
-	case !planned && o.Snapshot.Path != "":
-		return nil, exitcode.Usage(fmt.Errorf("--snapshot can only be used with a plan, and %s is not a plan", o.Source))
-	case !planned && o.WithoutSnapshot:
-		return nil, exitcode.Usage(fmt.Errorf("--without-snapshot can only be used with a plan, and %s is not a plan", o.Source))
-	case !planned:
-		o.input = &snapshot.Input{Path: o.Source, SkipHashCheck: o.Snapshot.SkipHashCheck}
-		return o.make, nil
-	case o.Downgrade:
-		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --downgrade cannot change a plan", o.Source),
-			"if the plan was made with this flag, omit it; otherwise name the snapshot instead of the plan"))
-	case len(o.Members) > 0 || len(o.Destroyed) > 0 || o.Snapshot.SkipHashCheck:
-		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --member, --assert-destroyed, --skip-hash-check and --data-dir-mode cannot change a plan", o.Source), "omit these flags, or make another plan with node plan"))
-	}
-
-	plan, err := o.read(ctx)
+// load sets the snapshot, and reads the plan if the source is one. That plan gets the path of the snapshot on this node,
+// because the journal stores it for a resume. The caller has to close the snapshot.
+func (o *NodePlanOptions) load(ctx context.Context) error {
+	file := cli.PlanFile{Path: o.Source, In: o.Streams.In, Given: o.given, Invalid: noderestore.ErrPlan}
+	text, err := file.Read(ctx)
 	if err != nil {
-		return nil, err
+		return err
+	}
+	if text == nil {
+		o.input = &snapshot.Input{Path: o.Source, SkipHashCheck: o.Snapshot.SkipHashCheck}
+		return nil
 	}
 
+	plan, err := noderestore.Decode(text)
+	if err != nil {
+		return err
+	}
 	if plan.Node.Mode == "" {
 		plan.Node.Mode = noderun.Mode(o.Mode)
-	} else if o.given("data-dir-mode") {
-		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --data-dir-mode cannot change a plan", o.Source), "omit the flag, or make another plan with node plan"))
+	} else if err := file.Refuse("data-dir-mode"); err != nil {
+		return err
 	}
+
+	if !o.WithoutSnapshot {
+		path, err := o.Archives.File(ctx, cmp.Or(o.Snapshot.Path, plan.Decision.Snapshot.Path))
+		if err != nil {
+			return err
+		}
+		if plan.Decision.Snapshot.Path, err = filepath.Abs(path); err != nil {
+			return err
+		}
+	}
+
+	o.stored = plan
 	o.input = plan.Input()
-	return func(ctx context.Context, facts *node.Facts) (*noderestore.Plan, error) {
-		return plan, plan.Adopt(ctx, facts, o.input)
-	}, nil
+	return nil
 }
 
-// make returns a plan for a snapshot.
+// make returns the stored plan with its part for this node, or else a plan for the snapshot.
 func (o *NodePlanOptions) make(ctx context.Context, facts *node.Facts) (*noderestore.Plan, error) {
+	if o.stored != nil {
+		return o.stored, o.stored.Adopt(ctx, facts, o.input)
+	}
+
 	if err := o.needsEtcd(facts, hint.Plugin("plan", o.Source)); err != nil {
 		return nil, err
 	}
@@ -311,43 +312,8 @@ func (o *NodePlanOptions) make(ctx context.Context, facts *node.Facts) (*noderes
 	})
 }
 
-// read reads a plan for this node. It gets the path of the snapshot on this node, because the journal stores it for a resume.
-func (o *NodePlanOptions) read(ctx context.Context) (*noderestore.Plan, error) {
-	text, err := o.text(ctx)
-	if errors.Is(err, bounded.ErrTooLarge) {
-		return nil, fmt.Errorf("%w: %w", noderestore.ErrPlan, err)
-	}
-	if err != nil {
-		return nil, err
-	}
-
-	if text, err = cli.PlanJSON(text); err != nil {
-		return nil, fmt.Errorf("%w: %w", noderestore.ErrPlan, err)
-	}
-	plan, err := noderestore.Decode(text)
-	if err != nil {
-		return nil, err
-	}
-
-	if !o.WithoutSnapshot {
-		path := cmp.Or(o.Snapshot.Path, plan.Decision.Snapshot.Path)
-		if path, err = o.Archives.File(ctx, path); err != nil {
-			return nil, err
-		}
-		plan.Decision.Snapshot.Path, err = filepath.Abs(path)
-	}
-	return plan, err
-}
-
-func (o *NodePlanOptions) text(ctx context.Context) ([]byte, error) {
-	if o.Source == cli.Stdin {
-		return bounded.Read(snapshot.Interruptible(ctx, o.Streams.In), bounded.File)
-	}
-	return bounded.ReadFile(o.Source, bounded.File)
-}
-
 // planReport prints a plan. Its JSON is the plan itself with the results of the checks, so that node
-// run can read it.
+// restore can read it.
 type planReport struct {
 	plan   *noderestore.Plan
 	checks *preflight.Report

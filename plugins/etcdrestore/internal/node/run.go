@@ -92,8 +92,7 @@ func (o *NodeRunOptions) Validate() error {
 func (o *NodeRunOptions) Run(ctx context.Context) error {
 	o.uploaded = o.OrResume
 
-	make, err := o.maker(ctx)
-	if err != nil {
+	if err := o.load(ctx); err != nil {
 		return err
 	}
 	defer o.input.Close()
@@ -112,7 +111,7 @@ func (o *NodeRunOptions) Run(ctx context.Context) error {
 		return err
 	}
 
-	plan, report, err := o.plan(ctx, facts, make)
+	plan, report, err := o.plan(ctx, facts)
 	if err != nil {
 		o.warn(report)
 		return err
@@ -182,24 +181,15 @@ func (o *NodeOptions) options(p noderun.Progress, s settings.Settings) noderun.O
 // resume continues the run of the plan if it exists. So a service manager or kubelet that restarts the
 // program does not start a second run.
 func (o *NodeRunOptions) resume(ctx context.Context) (begun bool, err error) {
-	planned, err := cli.IsPlan(o.Source)
-	if err != nil {
-		return false, err
-	}
-	if !planned || o.Source == cli.Stdin {
+	if o.stored == nil || o.Source == cli.Stdin {
 		return false, exitcode.Usage(errors.New("--or-resume needs a plan in a file"))
-	}
-
-	plan, err := o.read(ctx)
-	if err != nil {
-		return false, err
 	}
 
 	runs, err := journal.List(o.StateDir)
 	if err != nil {
 		return false, err
 	}
-	found, err := noderestore.Find(runs, plan.Decision.ID)
+	found, err := noderestore.Find(runs, o.stored.Decision.ID)
 	switch {
 	case errors.Is(err, journal.ErrNoRun):
 		return false, nil

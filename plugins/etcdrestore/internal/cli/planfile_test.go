@@ -12,13 +12,14 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-func isPlan(t *testing.T, content string) bool {
+// readPlan returns the JSON of a file with this content, or "" if it is not a plan.
+func readPlan(t *testing.T, content string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "plan")
 	kit.Must(t, os.WriteFile(file, []byte(content), 0o600))
-	is, err := IsPlan(file)
+	text, err := PlanFile{Path: file, Given: func(string) bool { return false }}.Read(t.Context())
 	kit.Must(t, err)
-	return is
+	return string(text)
 }
 
 // TestEditedPlans reads a plan as editors and shells save it.
@@ -37,9 +38,8 @@ func TestEditedPlans(t *testing.T) {
 			for name, e := range encodings {
 				content, err := e.NewEncoder().String(top + body)
 				kit.Must(t, err)
-				text, err := PlanJSON([]byte(content))
-				if is := isPlan(t, content); !is || err != nil || string(text) != plan {
-					t.Errorf("%s, %.30q, %q: a plan: %t; %s, %v", name, top, body, is, text, err)
+				if text := readPlan(t, content); text != plan {
+					t.Errorf("%s, %.30q, %q: got %q", name, top, body, text)
 				}
 			}
 		}
@@ -49,7 +49,7 @@ func TestEditedPlans(t *testing.T) {
 func TestOtherFilesAreNotPlans(t *testing.T) {
 	t.Parallel()
 	for _, content := range []string{"", "\x00\x00\x00\x00", "-----BEGIN AGE ENCRYPTED FILE-----\n", "# only {a comment}\n", strings.Repeat("#\n", planHead/2) + "{}"} {
-		if isPlan(t, content) {
+		if readPlan(t, content) != "" {
 			t.Errorf("%.40q is taken for a plan", content)
 		}
 	}
