@@ -264,8 +264,8 @@ func TestCutOff(t *testing.T) {
 	}{
 		{3, "cp1 leaderless, cp2 cp3 off, no API", 2, topology.StateDown, "cp1 cannot connect to cp2 and cp3, so it has no quorum."},
 		{3, "cp1 hangs, cp2 cp3 off, no API", 2, topology.StateDown, "cp1 cannot connect to cp2 and cp3, so it has no quorum."},
-		{3, "cp1 leaderless, cp2 cp3 off, no API", 1, topology.StateUnknown, "It is not known"},
-		{3, "cp1 leaderless, cp2 cp3 not asked, no API", 2, topology.StateUnknown, "It is not known"},
+		{3, "cp1 leaderless, cp2 cp3 off, no API", 1, topology.StateUnknown, "cp2 and cp3"},
+		{3, "cp1 leaderless, cp2 cp3 not asked, no API", 2, topology.StateUnknown, "cp2 and cp3"},
 		{2, "cp1 hangs, cp2 off, no API", 1, topology.StateDown, ""},
 	} {
 		input := topologytest.Situation(t, tc.size, tc.situation)
