@@ -37,52 +37,10 @@ func (o *ArchiveInstallOptions) keepInstalled(in *installation) error {
 		return nil
 	}
 
-	customerKey, err := o.Archives.CustomerKey()
+	kept, err := o.keepArguments(in)
 	if err != nil {
 		return err
 	}
-	fromUser := o.Archives.Arguments() // includes the environment variables
-	given := func(name string) bool {
-		return slices.Contains(o.removed, name) || slices.Contains(fromUser, "--"+name)
-	}
-	otherSSE := given("sse") && archivepods.FlagIn(fromUser, "sse") != archivepods.FlagIn(before.Arguments, "sse")
-
-	var kept []string
-	for _, setting := range []struct {
-		name     string
-		replaced bool
-	}{
-		{"interval", o.own.Changed("interval")},
-		{"metrics", o.own.Changed("metrics") || in.set != ""},
-		{"sse", given("sse") || customerKey != nil},
-		{"sse-kms-key-id", given("sse-kms-key-id") || otherSSE || customerKey != nil},
-		{"limit-upload", given("limit-upload")},
-	} {
-		flag := o.own.Lookup(setting.name)
-		value := archivepods.FlagIn(before.Arguments, setting.name)
-		if setting.replaced || value == "" || value == flag.Value.String() {
-			continue
-		}
-		if err := o.own.Set(setting.name, value); err != nil {
-			return exitcode.Usage(output.WithHint(fmt.Errorf("nothing was changed: the installed archivers have an %w", err), "give a valid --%s", setting.name))
-		}
-		kept = append(kept, "--"+setting.name+" "+value)
-	}
-
-	ownKeys := o.Archives.KeyFile != "" || o.Archives.CustomerKeyFile != "" // they need a Secret that install creates
-	if before.Secret != "" && !o.own.Changed("secret") && !ownKeys {
-		o.Secret = before.Secret
-		kept = append(kept, "--secret "+o.Secret)
-	}
-
-	installedKey := before.Data[archivecmd.CustomerKeyVariable]
-	ownSecret := before.Secret == "" && o.Secret == ""
-	otherEncryption := customerKey != nil || given("sse-c-key") || archivepods.FlagIn(fromUser, "sse") != ""
-	if installedKey != nil && ownSecret && !otherEncryption {
-		o.Archives.CustomerKeyFile = string(installedKey) // it accepts the key instead of a path
-		kept = append(kept, "--sse-c-key")
-	}
-
 	layout, err := o.keepLayout(in)
 	if err != nil {
 		return err
@@ -103,6 +61,57 @@ func (o *ArchiveInstallOptions) keepInstalled(in *installation) error {
 	in.Config.Secret = o.Secret
 	in.Config.Arguments = o.archiverArguments()
 	return nil
+}
+
+// keepArguments is the part of keepInstalled for the archivers' arguments, their Secret, and the key of --sse-c-key. It returns
+// the flags that it has kept.
+func (o *ArchiveInstallOptions) keepArguments(in *installation) (kept []string, err error) {
+	before := in.Before
+	customerKey, err := o.Archives.CustomerKey()
+	if err != nil {
+		return nil, err
+	}
+	fromUser := o.Archives.Arguments() // includes the environment variables
+	given := func(name string) bool {
+		return slices.Contains(o.removed, name) || slices.Contains(fromUser, "--"+name)
+	}
+	otherSSE := given("sse") && archivepods.FlagIn(fromUser, "sse") != archivepods.FlagIn(before.Arguments, "sse")
+
+	for _, setting := range []struct {
+		name     string
+		replaced bool
+	}{
+		{"interval", o.own.Changed("interval")},
+		{"metrics", o.own.Changed("metrics") || in.set != ""},
+		{"sse", given("sse") || customerKey != nil},
+		{"sse-kms-key-id", given("sse-kms-key-id") || otherSSE || customerKey != nil},
+		{"limit-upload", given("limit-upload")},
+	} {
+		flag := o.own.Lookup(setting.name)
+		value := archivepods.FlagIn(before.Arguments, setting.name)
+		if setting.replaced || value == "" || value == flag.Value.String() {
+			continue
+		}
+		if err := o.own.Set(setting.name, value); err != nil {
+			return nil, exitcode.Usage(output.WithHint(fmt.Errorf("nothing was changed: the installed archivers have an %w", err), "give a valid --%s", setting.name))
+		}
+		kept = append(kept, "--"+setting.name+" "+value)
+	}
+
+	ownKeys := o.Archives.KeyFile != "" || o.Archives.CustomerKeyFile != "" // they need a Secret that install creates
+	if before.Secret != "" && !o.own.Changed("secret") && !ownKeys {
+		o.Secret = before.Secret
+		kept = append(kept, "--secret "+o.Secret)
+	}
+
+	installedKey := before.Data[archivecmd.CustomerKeyVariable]
+	ownSecret := before.Secret == "" && o.Secret == ""
+	otherEncryption := customerKey != nil || given("sse-c-key") || archivepods.FlagIn(fromUser, "sse") != ""
+	if installedKey != nil && ownSecret && !otherEncryption {
+		o.Archives.CustomerKeyFile = string(installedKey) // it accepts the key instead of a path
+		kept = append(kept, "--sse-c-key")
+	}
+	return kept, nil
 }
 
 // keepEncryption keeps how the installed job has its copy encrypted, if it only gets new credentials. getenv has the
