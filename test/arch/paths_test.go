@@ -38,7 +38,7 @@ func localPaths() []string {
 // localWork returns the packages and declarations that only work on the machine on which they run, with all that they call.
 func localWork() []string {
 	return []string{
-		"plugins/etcdrestore/internal/node", "pkg/link/nodeserver", "plugins/snapshotx", "pkg/backup/archiver", "pkg/backup/drill.Run", "pkg/host/journal.List",
+		"plugins/etcdrestore/internal/node", "plugins/snapshotx", "pkg/backup/archiver", "pkg/backup/drill.Run", "pkg/host/journal.List",
 		"pkg/bucket/internal/directory", "pkg/restore/evidence.LeftInLog", "pkg/host/kubeadm.Node", "pkg/run/noderun.OldDirs",
 		"pkg/run/noderestore.machine", "pkg/run/preflight.subject", // the workstation only lists the names of steps and checks
 		"pkg/run/nodefix.table",           // the workstation only reads the risks and the guards of actions

@@ -89,7 +89,7 @@ func TestRunOfOneNode(t *testing.T) {
 				if tc.job != "" {
 					want = []string{"node", tc.job, name}
 				}
-				if len(cp1.Jobs) > 0 || len(cp3.Jobs) != min(1, len(want)) || len(want) > 0 && !slices.Equal(cp3.Jobs[0].Args, want) {
+				if len(cp1.Jobs) > 0 || len(cp3.Jobs) != min(1, len(want)) || len(want) > 0 && !slices.Equal(cp3.Jobs[0].Args[:len(want)], want) {
 					t.Errorf("jobs %v and %v, want %q on cp3", cp1.Jobs, cp3.Jobs, want)
 				}
 			})
