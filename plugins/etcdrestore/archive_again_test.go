@@ -59,7 +59,7 @@ func TestInstallKeepsHeartbeat(t *testing.T) {
 		stored          bool
 	}{
 		{"--keep 14d --heartbeat " + url, "", 0, true},
-		{"-o json", "", 0, true},
+		{"-o yaml", "", 0, true},
 		{"--keep 7d --heartbeat " + url, "", 6, true},
 		{"--heartbeat ftp" + url, "", 2, true},
 		{"--heartbeat none", url, 0, false},
