@@ -34,6 +34,7 @@ func TestAges(t *testing.T) {
 				r.Data.Forgotten, r.Data.Began = true, began
 				c.Nodes = append(c.Nodes, Node{Member: &Member{}, State: Serving, Report: r})
 			}
+			c.count()
 			c.findForgotten()
 			return len(c.Findings) > 0
 		}},

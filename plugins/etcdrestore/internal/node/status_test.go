@@ -338,7 +338,7 @@ func TestVerdict(t *testing.T) {
 			f.Kubelet = node.Kubelet{Err: controlplane.ErrNoKubelet}
 			f.Data.Source.Members = append(f.Data.Source.Members, schema.Member{ID: 2, Name: "cp2", PeerURLs: []string{"https://10.0.0.2:2380"}})
 		}, topology.StateDown, "the kubelet is not running", "recover --local --ssh root@10.0.0.2"},
-		"scheduler gone": {func(f *node.Facts) { f.Runtime.Pods = f.Runtime.Pods[:3] }, topology.StateDegraded, "kube-scheduler", "journalctl"},
+		"scheduler gone": {func(f *node.Facts) { f.Runtime.Pods = f.Runtime.Pods[:3] }, topology.StateDegraded, "kube-scheduler", "recover --local"},
 		"alarm":          {func(f *node.Facts) { f.Live.Status.Alarms = []string{"NOSPACE"} }, topology.StateDegraded, "refuses all writes", "recover --local"},
 		"quota":          {func(f *node.Facts) { f.Data.DBSize = 2 << 30 }, topology.StateDegraded, "refuses all writes", "recover --local"},
 		"expired": {
