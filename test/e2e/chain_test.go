@@ -66,10 +66,10 @@ func TestChainInUnits(t *testing.T) {
 	})
 	step(t, "damaged program", func(t *testing.T) {
 		last.Shell(t, `mkdir -p /opt/damaged /etc/systemd/system/etcd.service.d
-			printf '#!/bin/sh\nkill -SEGV $$\n' >/opt/damaged/etcd; chmod +x /opt/damaged/etcd
+			head -c 8192 /usr/local/bin/etcd >/opt/damaged/etcd; chmod +x /opt/damaged/etcd
 			printf '[Service]\nExecStart=\nExecStart=/opt/damaged/etcd\n' >/etc/systemd/system/etcd.service.d/damaged.conf
 			systemctl daemon-reload; systemctl restart --no-block etcd`)
-		e.awaitVerdict(t, "etcd dies of SIGSEGV without any output")
+		e.awaitVerdict(t, "without any output: the program of its unit")
 		last.Shell(t, "rm /opt/damaged/etcd; systemctl restart --no-block etcd")
 		e.awaitVerdict(t, "etcd cannot be executed")
 	})

@@ -69,22 +69,28 @@ func (l *inspector) hasWAL(e *Etcd) bool {
 // linkTo returns the value of Events.Link.
 func (l *inspector) linkTo(ctx context.Context, e *Events) Link {
 	url := nearest(e.ListenClientURLs, e.ClientURLs)
-	cfg, err := e.Client(&l.facts.Manifests, l.node)
-	if err != nil || url == "" || !l.facts.Root {
+	if url == "" || !l.facts.Root {
 		return Link{}
 	}
-	if link := l.test(ctx, cfg, Link{URL: url}, false); !link.TLS {
+	if link := l.test(ctx, e.Client(&l.facts.Manifests, l.node), Link{URL: url}, false); !link.TLS {
 		return link
 	}
 	return Link{}
 }
 
 // Client returns the certificates for a client of the etcd for events: the API server's, or its own on a host without one.
-func (e *Events) Client(m *Manifests, node kubeadm.Node) (etcdclient.Config, error) {
+func (e *Events) Client(m *Manifests, node kubeadm.Node) etcdclient.Config {
 	if cfg, err := m.otherHosts(node); err == nil {
-		return cfg, nil
+		return cfg
 	}
-	return clientFromFlags(node, e.File.Manifest, nodesetup.EtcdComponent, "trusted-ca-file", "cert-file", "key-file")
+
+	cfg := etcdclient.Config{Found: true}
+	for flag, field := range map[string]*string{"trusted-ca-file": &cfg.CAFile, "cert-file": &cfg.CertFile, "key-file": &cfg.KeyFile} {
+		if path := e.fileIn(flag); path != "" {
+			*field = node.Path(path)
+		}
+	}
+	return cfg
 }
 
 // otherEtcds returns the etcds in the manifests and units of the node, without the main one.

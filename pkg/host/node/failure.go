@@ -176,12 +176,22 @@ func (f *Facts) etcdFiles() (paths []string) {
 	}
 	for _, flag := range []string{"cert-file", "key-file", "trusted-ca-file", "client-cert-file", "client-key-file"} {
 		for _, prefix := range []string{"", "peer-"} {
-			if _, path, err := e.File.Manifest.FlagFile(nodesetup.EtcdComponent, prefix+flag); err == nil && path != "" {
+			if path := e.fileIn(prefix + flag); path != "" {
 				paths = append(paths, path)
 			}
 		}
 	}
 	return paths
+}
+
+// fileIn returns the path on the node of the file in one of etcd's flags or variables, or "" if it is not set or not known.
+func (e *Etcd) fileIn(name string) string {
+	flag, _ := e.Flags.Get(name) // "" if the value is not known
+	if flag.Value == "" {
+		return ""
+	}
+	path, _ := e.File.Manifest.HostPath(e.Container, flag.Value) // "" if it is in no volume
+	return path
 }
 
 // missing returns those of the paths on the node that are known not to exist.

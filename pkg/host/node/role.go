@@ -84,21 +84,13 @@ func (m *Manifests) otherHosts(node kubeadm.Node) (etcdclient.Config, error) {
 		return etcdclient.Config{}, err
 	}
 
-	cfg, err := clientFromFlags(node, file.Manifest, apiServer, "etcd-cafile", "etcd-certfile", "etcd-keyfile")
-	if err != nil {
-		return etcdclient.Config{}, err
-	}
+	cfg := etcdclient.Config{Found: true}
 	if cfg.Endpoints, err = m.EtcdServers(); err != nil {
 		return etcdclient.Config{}, err
 	}
-	return cfg, nil
-}
 
-// clientFromFlags returns a configuration without endpoints, with the files that three flags of a program name.
-func clientFromFlags(node kubeadm.Node, m *staticpod.Manifest, program, ca, cert, key string) (etcdclient.Config, error) {
-	cfg := etcdclient.Config{Found: true}
-	for flag, field := range map[string]*string{ca: &cfg.CAFile, cert: &cfg.CertFile, key: &cfg.KeyFile} {
-		value, path, err := m.FlagFile(program, flag)
+	for flag, field := range map[string]*string{"etcd-cafile": &cfg.CAFile, "etcd-certfile": &cfg.CertFile, "etcd-keyfile": &cfg.KeyFile} {
+		value, path, err := file.Manifest.FlagFile("kube-apiserver", flag)
 		if err != nil {
 			return etcdclient.Config{}, err
 		}

@@ -72,18 +72,14 @@ func planEvents(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 // eventsCluster returns the cluster of the node's etcd for events. It returns an error unless its other members have a quorum.
 func (n *Node) eventsCluster(ctx context.Context) (noderun.ServingCluster, error) {
 	e := n.Facts.Events
-	cfg, err := e.Client(&n.Facts.Manifests, n.Host)
-	if err != nil {
-		return noderun.ServingCluster{}, err
-	}
-
+	cfg := e.Client(&n.Facts.Manifests, n.Host)
 	cluster := noderun.ServingCluster{Config: cfg, Endpoints: n.eventsEndpoints(), PeerURLs: e.PeerURLs}
 	if len(cluster.Endpoints) == 0 {
 		return cluster, errors.New("the etcd for events has no other member")
 	}
 
 	isPeer := func(m etcdclient.Member) bool { return schema.SharesURL(m.PeerURLs, initialPeers(e)) }
-	err = cluster.Ask(ctx, func(_ context.Context, v noderun.ClusterView) error {
+	err := cluster.Ask(ctx, func(_ context.Context, v noderun.ClusterView) error {
 		cluster.ID = notation.IDField(v.Via.ClusterID)
 		switch {
 		case n.ClusterID == "" || cluster.ID == n.ClusterID:
