@@ -63,7 +63,7 @@ func TestRecoverFiles(t *testing.T) {
 		requireOriginal(t)
 
 		prune := "kubectl etcd-restore prune " + strings.Join(r.work.SSH(), " ")
-		requireText(t, r.work.Shell(t, prune).Stdout, "removable copies")
+		requireText(t, r.work.Shell(t, prune).Stdout, "removable "+s.node.Name+": copies")
 		r.requireKept(t, lab.ManifestDir+"/kube-scheduler.yaml")
 		r.work.Shell(t, prune+" --yes")
 		s.node.Shell(t, "! ls -d /var/lib/etcd-restore/kept-*")
