@@ -15,6 +15,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 )
 
@@ -45,7 +46,9 @@ func (c *ControlPlane) endpointIsDown() bool {
 	}
 
 	k := c.Kubernetes
-	isServer := func(n *Node) bool { return n.hasHost(hostOf(k.Server)) && n.Report.APIServer.Endpoint.URL != k.Server }
+	isServer := func(n *Node) bool {
+		return n.hasHost(notation.HostOf(k.Server)) && n.Report.APIServer.Endpoint.URL != k.Server
+	}
 	return k == nil || slices.ContainsFunc(ready, isServer)
 }
 
@@ -71,7 +74,7 @@ func (c *ControlPlane) brokenEndpoint(r *Report) []problem {
 		p.steps = []Step{{Do: DoWatch}}
 		p.goal = decision.ToWait
 	default:
-		p.steps = fixThen("getent hosts "+hostOf(e.URL)+"; ip -brief address", "repair that load balancer or virtual address, its name, or the network to it")
+		p.steps = fixThen("getent hosts "+notation.HostOf(e.URL)+"; ip -brief address", "repair that load balancer or virtual address, its name, or the network to it")
 	}
 	return []problem{p}
 }

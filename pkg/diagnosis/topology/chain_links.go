@@ -159,7 +159,7 @@ func (c *ControlPlane) breakageOf(n *Node, b backend) (found breakage) {
 	usable := len(b.working()) > 0
 	for _, link := range b {
 		at := slices.IndexFunc(listeners, func(l listener) bool { return l.serves(n, link.URL) })
-		excluded := slices.ContainsFunc(c.withClients(), func(o *Node) bool { return o.Excluded && o.hasHost(hostOf(link.URL)) })
+		excluded := slices.ContainsFunc(c.withClients(), func(o *Node) bool { return o.Excluded && o.hasHost(notation.HostOf(link.URL)) })
 		switch {
 		case link.Error == "" && b.isMain() && c.leadsElsewhere(link):
 			link.Error = "it belongs to cluster " + link.ClusterID + ", but these members to " + c.ClusterID

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
@@ -201,7 +203,7 @@ func (r *Report) expiredClause(old []Certificate) string {
 	if caExpired(old) {
 		return "the CA that signed them has expired, and kubeadm would sign new ones with it again. Rotate the CA manually: https://kubernetes.io/docs/tasks/tls/manual-rotation-of-ca-certificates/"
 	}
-	return fmt.Sprintf("%d %s expired, %s on %s", len(old), plural(len(old), "certificate has", "certificates have"),
+	return fmt.Sprintf("%d %s expired, %s on %s", len(old), english.PluralWord(len(old), "certificate has", "certificates have"),
 		old[0].Name, formatMinute(*old[0].Expires))
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 )
 
@@ -29,7 +30,7 @@ func (c *ControlPlane) correctNames(list []Member) []Member {
 		}
 
 		c.taken = append(c.taken, takenName{id: m.ID, by: m.Name})
-		list[i].Name = hostOf(m.PeerURLs[0])
+		list[i].Name = notation.HostOf(m.PeerURLs[0])
 		if owner >= 0 {
 			list[i].Name = c.Nodes[owner].Report.Etcd.Name
 		}

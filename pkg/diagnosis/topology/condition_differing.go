@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
@@ -78,7 +79,7 @@ func (c *ControlPlane) replaceOdd(ids []string, alarm bool) (a advice) {
 	}
 
 	differs := lead + "the data of " + list(odd) + " differs from the other members."
-	them := plural(len(odd), "it", "them")
+	them := english.PluralWord(len(odd), "it", "them")
 
 	unidentified := slices.Contains(ids, "") // an alarm names no member
 	removed := len(odd) == 0 && !unidentified

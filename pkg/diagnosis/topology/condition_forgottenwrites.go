@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/dustin/go-humanize/english"
 )
 
 // outage is the maximum time between the starts of members that were off during the same outage. Members that started
@@ -43,5 +45,5 @@ func (c *ControlPlane) rememberFirst(running int, stopped, away []*Node) string 
 		return ""
 	}
 	return fmt.Sprintf("bring %s back first: %s started without the data that %s had, and may lack the last writes",
-		list(away), list(forgot), plural(len(forgot), "it", "they"))
+		list(away), list(forgot), english.PluralWord(len(forgot), "it", "they"))
 }

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/host/service"
@@ -84,7 +86,7 @@ func (c *ControlPlane) allWell() *decision.Decision {
 func (c *ControlPlane) healthyClause() string {
 	v := &c.Verdict
 	if v.Serving < v.Quorum {
-		return fmt.Sprintf("%d of %d members %s known to be healthy, with a leader, so there is a quorum", v.Serving, v.Voters, plural(v.Serving, "is", "are"))
+		return fmt.Sprintf("%d of %d members %s known to be healthy, with a leader, so there is a quorum", v.Serving, v.Voters, english.PluralWord(v.Serving, "is", "are"))
 	}
 	return fmt.Sprintf("%d of %d members healthy", v.Serving, v.Voters)
 }
@@ -238,7 +240,7 @@ func (c *ControlPlane) unreadyWorkers() string {
 	if k == nil || k.Unproven || k.unreadyWorkers == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" But %d %s not ready: run check for the details.", k.unreadyWorkers, plural(k.unreadyWorkers, "worker is", "workers are"))
+	return fmt.Sprintf(" But %d %s not ready: run check for the details.", k.unreadyWorkers, english.PluralWord(k.unreadyWorkers, "worker is", "workers are"))
 }
 
 // addressOf returns the address of a node in Kubernetes, or "".
@@ -283,7 +285,7 @@ func (c *ControlPlane) bringBack(nonMembers []*Node) advice {
 	}
 
 	a := c.publishPeerURL() // first, because save refuses an etcd that hangs
-	a.Sayf("%s %s: bring %s back with rejoin.", list(nonMembers), plural(len(nonMembers), "is not a member", "are not members"), plural(len(nonMembers), "it", "them"))
+	a.Sayf("%s %s: bring %s back with rejoin.", list(nonMembers), english.PluralWord(len(nonMembers), "is not a member", "are not members"), english.PluralWord(len(nonMembers), "it", "them"))
 	if best := newest(nonMembers); best.Report.Revision() > c.served() {
 		a.Sayf("%s has revision %d, but the serving members only have %d. This can happen after a manual restore.", best.Name, best.Report.Revision(), c.served())
 		a.Append(saveFirst(best))
@@ -318,7 +320,7 @@ func (c *ControlPlane) knownFromKubernetes() string {
 	if len(members) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" The state of %s is known only from Kubernetes: %s not asked.", list(members), plural(len(members), "it was", "they were"))
+	return fmt.Sprintf(" The state of %s is known only from Kubernetes: %s not asked.", list(members), english.PluralWord(len(members), "it was", "they were"))
 }
 
 // readinessUnknown returns a sentence about the running API servers that could not be asked whether they are ready, or "".

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 )
@@ -47,7 +49,7 @@ func (c *ControlPlane) elsewhere() string {
 	}
 
 	if followers := c.serving(); len(followers) > 0 {
-		return fmt.Sprintf("%s %s a leader", notation.List(followers), plural(len(followers), "has", "have"))
+		return fmt.Sprintf("%s %s a leader", notation.List(followers), english.PluralWord(len(followers), "has", "have"))
 	}
 
 	seen := slices.ContainsFunc(c.Nodes, func(n Node) bool { // by an API server; a learner does not serve one
@@ -110,10 +112,10 @@ func (c *ControlPlane) undetermined() *decision.Decision {
 	case len(anew) > 0:
 	case len(cut) > 0:
 		state = StateDown
-		sentence := fmt.Sprintf("%s cannot connect to %s, so %s no quorum.", list(cut), list(hidden), plural(len(cut), "it has", "they have"))
+		sentence := fmt.Sprintf("%s cannot connect to %s, so %s no quorum.", list(cut), list(hidden), english.PluralWord(len(cut), "it has", "they have"))
 		a.Reasons = slices.Insert(a.Reasons, 0, sentence)
 	default:
-		a.Sayf("The quorum is lost, unless %s still %s it.", list(nodes), plural(len(nodes), "has", "have"))
+		a.Sayf("The quorum is lost, unless %s still %s it.", list(nodes), english.PluralWord(len(nodes), "has", "have"))
 	}
 	return c.restoreIfGone(a, hidden).In(state)
 }
@@ -123,12 +125,12 @@ func emptySentence(anew, mayServe []*Node) string {
 	if len(anew) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s %s an empty cluster, but %s may have the data.", list(anew), plural(len(anew), "serves", "serve"), anyOf(mayServe))
+	return fmt.Sprintf("%s %s an empty cluster, but %s may have the data.", list(anew), english.PluralWord(len(anew), "serves", "serve"), anyOf(mayServe))
 }
 
 // restoreIfGone returns advice that ends with a restore, for the case that hidden nodes never come back.
 func (c *ControlPlane) restoreIfGone(a advice, hidden []*Node) advice {
-	gone := list(hidden) + " " + plural(len(hidden), "is", "are") + " gone permanently, with " + plural(len(hidden), "its disk", "their disks")
+	gone := list(hidden) + " " + english.PluralWord(len(hidden), "is", "are") + " gone permanently, with " + english.PluralWord(len(hidden), "its disk", "their disks")
 	s := c.Salvage()
 	restore := c.thenRestore(withoutReasons(a), s, "only if "+gone)
 
@@ -321,13 +323,13 @@ func (c *ControlPlane) whereabouts(n *Node) string {
 
 // powerOn returns the advice for nodes at whose address nothing answers.
 func (c *ControlPlane) powerOn(silent []*Node) (a advice) {
-	is := plural(len(silent), "it is", "they are")
-	it := plural(len(silent), "it", "them")
-	text := fmt.Sprintf("%s %s not answer: power %s on, if %s off", list(silent), plural(len(silent), "does", "do"), it, is)
+	is := english.PluralWord(len(silent), "it is", "they are")
+	it := english.PluralWord(len(silent), "it", "them")
+	text := fmt.Sprintf("%s %s not answer: power %s on, if %s off", list(silent), english.PluralWord(len(silent), "does", "do"), it, is)
 
 	// As long as another member answers, an etcd on an empty disk takes over the vote of the old one, without its writes.
 	if c.Verdict.Serving < c.Verdict.Quorum {
-		a.Note("power on " + list(silent) + " with " + plural(len(silent), "its old disk", "their old disks") + ", if " + is + " off, then")
+		a.Note("power on " + list(silent) + " with " + english.PluralWord(len(silent), "its old disk", "their old disks") + ", if " + is + " off, then")
 		a.Then(decision.Status)
 		a.Say(text+".", "Do not start etcd there on new disks: that would silently lose writes.")
 		return a

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
@@ -32,7 +34,7 @@ func (c *ControlPlane) repair(lead string) advice {
 
 	if odd := c.keptIn(NoLeader); len(odd) > 0 {
 		a.Append(showLogs(odd...))
-		a.Sayf("%s %s not participating in the cluster.", list(odd), plural(len(odd), "is", "are"))
+		a.Sayf("%s %s not participating in the cluster.", list(odd), english.PluralWord(len(odd), "is", "are"))
 	}
 	if closed := c.keptIn(Unread); len(closed) > 0 {
 		a.Append(inspect(closed))
@@ -63,7 +65,7 @@ func (c *ControlPlane) removeExcluded() advice {
 	}
 
 	a := removeIfGone(excluded)
-	a.Sayf("You have excluded %s, but etcd still counts %s for the quorum.", list(excluded), plural(len(excluded), "it", "them"))
+	a.Sayf("You have excluded %s, but etcd still counts %s for the quorum.", list(excluded), english.PluralWord(len(excluded), "it", "them"))
 	return a
 }
 
@@ -226,7 +228,7 @@ func removeMembers(nodes ...*Node) (a advice) {
 
 // removeIfGone returns the last resort for members that may come back.
 func removeIfGone(nodes []*Node) (a advice) {
-	a.Note("only if " + list(nodes) + " " + plural(len(nodes), "is", "are") + " gone permanently")
+	a.Note("only if " + list(nodes) + " " + english.PluralWord(len(nodes), "is", "are") + " gone permanently")
 	a.Append(removeMembers(nodes...))
 	return a
 }
@@ -240,7 +242,7 @@ func (c *ControlPlane) askToo(others []*Node) (a advice) {
 		if c.inPods() {
 			a.Sayf("The StatefulSet has no pod for %s: if it was scaled down, scale it up again.", list(unknown))
 		} else {
-			a.Sayf("%s %s not asked: add %s with --ssh.", list(unknown), plural(len(unknown), "was", "were"), plural(len(unknown), "it", "them"))
+			a.Sayf("%s %s not asked: add %s with --ssh.", list(unknown), english.PluralWord(len(unknown), "was", "were"), english.PluralWord(len(unknown), "it", "them"))
 		}
 	}
 

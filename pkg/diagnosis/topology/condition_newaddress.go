@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 )
 
@@ -56,7 +57,7 @@ func (r *Report) hasWrongAddress() bool {
 	if address == "" || at < 0 || onLoopback(r.Data.Members[at].PeerURLs) {
 		return false
 	}
-	return !slices.ContainsFunc(r.Data.Members[at].PeerURLs, func(url string) bool { return hostOf(url) == address })
+	return !slices.ContainsFunc(r.Data.Members[at].PeerURLs, func(url string) bool { return notation.HostOf(url) == address })
 }
 
 // addressSteps returns the advice for an address that the machine does not have.
@@ -112,7 +113,7 @@ func (r *Report) hasMoved() bool {
 
 func (r *Report) addressClause() string {
 	if r.hasMoved() {
-		return "the machine has the address " + r.Repairs.NewAddress + " instead of " + hostOf(r.Etcd.PeerURLs[0]) + ", which is in its manifests and certificates"
+		return "the machine has the address " + r.Repairs.NewAddress + " instead of " + notation.HostOf(r.Etcd.PeerURLs[0]) + ", which is in its manifests and certificates"
 	}
 	return "etcd cannot listen on " + r.lostAddress() + ", because the machine does not have that address"
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 )
 
@@ -31,7 +33,7 @@ func (c *ControlPlane) allNew() bool { return len(c.Nodes) > 0 && len(c.newMachi
 func (c *ControlPlane) onlyNewMachines() *decision.Decision {
 	var a advice
 	fresh := c.newMachines()
-	a.Sayf("%s %s no control plane, and no other node answered.", list(fresh), plural(len(fresh), "has", "have"))
+	a.Sayf("%s %s no control plane, and no other node answered.", list(fresh), english.PluralWord(len(fresh), "has", "have"))
 	a.Say("The cluster may still run on other machines: add them with --ssh.")
 	if c.Kubernetes == nil && c.allNew() {
 		a.Note("if all control-plane machines are lost")

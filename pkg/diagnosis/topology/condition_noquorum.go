@@ -3,6 +3,8 @@ package topology
 import (
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 )
 
@@ -97,7 +99,7 @@ func lastResort(silent []*Node, tried bool) string {
 	}
 	switch {
 	case len(silent) > 0:
-		return prefix + list(silent) + " " + plural(len(silent), "is off, and stays off", "are off, and stay off")
+		return prefix + list(silent) + " " + english.PluralWord(len(silent), "is off, and stays off", "are off, and stay off")
 	case tried:
 		return "if that does not help"
 	}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 )
 
@@ -37,7 +39,7 @@ func (c *ControlPlane) keepOff() (a advice) {
 
 	a.Append(c.rejoinIfStarted(away), c.replace(away))
 	a.Sayf("%s %s not answer, and must not start with %s: reinstall or replace %s.",
-		notation.List(away), plural(len(away), "does", "do"), since, plural(len(away), "it", "them"))
+		notation.List(away), english.PluralWord(len(away), "does", "do"), since, english.PluralWord(len(away), "it", "them"))
 	if c.apart {
 		a.Say("If a host is gone permanently, remove it from --etcd-servers of the API servers.")
 	}

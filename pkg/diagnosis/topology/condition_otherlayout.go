@@ -3,6 +3,8 @@ package topology
 import (
 	"fmt"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/host/layout"
@@ -113,7 +115,7 @@ func (c *ControlPlane) otherLayout() *decision.Decision {
 	}
 
 	if first.Report.Health.Serves && len(silent) > 0 {
-		a.Sayf("%s %s not serving.", notation.List(silent), plural(len(silent), "is", "are"))
+		a.Sayf("%s %s not serving.", notation.List(silent), english.PluralWord(len(silent), "is", "are"))
 		return a.In(StateDegraded)
 	}
 	if own.State == StateHealthy {

@@ -22,7 +22,7 @@ func lackedHost(c node.Certificate, e Etcd) string {
 	if c.Certificate == nil || len(urls) != 1 || !strings.HasPrefix(urls[0], "https://") {
 		return ""
 	}
-	if host := hostOf(urls[0]); c.Certificate.Covers(host) != nil {
+	if host := notation.HostOf(urls[0]); c.Certificate.Covers(host) != nil {
 		return host
 	}
 	return ""

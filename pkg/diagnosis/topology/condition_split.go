@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
@@ -124,7 +126,7 @@ func (c *ControlPlane) split() *decision.Decision {
 		return nil
 	}
 
-	serve := list(strangers) + " " + plural(len(strangers), "serves", "serve")
+	serve := list(strangers) + " " + english.PluralWord(len(strangers), "serves", "serve")
 	other := "different data than " + c.right()
 	if !slices.ContainsFunc(strangers, func(n *Node) bool { return !n.unwritten() }) {
 		other = "an empty cluster instead of the data of " + c.right()
@@ -212,7 +214,7 @@ func (c *ControlPlane) External() []string {
 
 func hostsOf(urls []string) (hosts []string) {
 	for _, u := range urls {
-		hosts = append(hosts, hostOf(u))
+		hosts = append(hosts, notation.HostOf(u))
 	}
 	return hosts
 }

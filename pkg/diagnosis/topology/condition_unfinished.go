@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
@@ -59,7 +61,7 @@ func (p progress) sentence() string {
 	}
 
 	if len(p.working) > 0 {
-		at += ", and " + notation.List(p.working) + " " + plural(len(p.working), "waits", "wait") + " for " + plural(len(p.stopped), "it", "them")
+		at += ", and " + notation.List(p.working) + " " + english.PluralWord(len(p.working), "waits", "wait") + " for " + english.PluralWord(len(p.stopped), "it", "them")
 	}
 	return fmt.Sprintf("%s stopped on %s%s.", p.title(), notation.List(p.stopped), at)
 }
@@ -80,7 +82,7 @@ func (c *ControlPlane) unfinished() *decision.Decision {
 		a.Then(decision.Watch)
 		a.Say(p.sentence(), "Let it finish.")
 		if off := slices.DeleteFunc(c.votersIn(Unreached), c.mustStayOff); len(off) > 0 {
-			a.Sayf("If it waits for %s, power %s on, if %s off.", list(off), plural(len(off), "it", "them"), plural(len(off), "it is", "they are"))
+			a.Sayf("If it waits for %s, power %s on, if %s off.", list(off), english.PluralWord(len(off), "it", "them"), english.PluralWord(len(off), "it is", "they are"))
 		}
 	case len(p.damaged) > 0:
 		for _, r := range p.damaged {

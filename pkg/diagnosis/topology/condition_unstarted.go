@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/coreos/go-semver/semver"
+	"github.com/dustin/go-humanize/english"
 
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 )
@@ -49,7 +50,7 @@ func (c *ControlPlane) startFirst(nodes []*Node) (a advice) {
 		return a
 	}
 
-	added := fmt.Sprintf("%s %s added, and etcd was never started there", list(nodes), plural(len(nodes), "was", "were"))
+	added := fmt.Sprintf("%s %s added, and etcd was never started there", list(nodes), english.PluralWord(len(nodes), "was", "were"))
 	if c.Verdict.Serving < c.Verdict.Quorum {
 		a.Note("start etcd on " + list(nodes) + ", then")
 		a.Then(decision.Status)
@@ -57,9 +58,9 @@ func (c *ControlPlane) startFirst(nodes []*Node) (a advice) {
 		return a
 	}
 
-	a.Note("unless " + list(nodes) + " " + plural(len(nodes), "is", "are") + " joining now")
+	a.Note("unless " + list(nodes) + " " + english.PluralWord(len(nodes), "is", "are") + " joining now")
 	a.Append(removeMembers(nodes...))
-	a.Sayf("%s: start it, or remove %s.", added, plural(len(nodes), "it", "them"))
+	a.Sayf("%s: start it, or remove %s.", added, english.PluralWord(len(nodes), "it", "them"))
 	return a
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 )
 
@@ -152,7 +153,7 @@ func (c *ControlPlane) hasServer(k *Kubernetes) bool {
 		hosts := n.hosts()
 		input = input || len(hosts) > 0
 		for _, host := range append(hosts, n.Host) { // a node may have no Node object
-			if host == hostOf(k.Server) { // all its Node objects may have been deleted
+			if host == notation.HostOf(k.Server) { // all its Node objects may have been deleted
 				return true
 			}
 			if slices.ContainsFunc(k.Nodes, func(kn KubeNode) bool { return slices.Contains(kn.Addresses, host) }) {

@@ -3,6 +3,8 @@ package topology
 import (
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
@@ -75,7 +77,7 @@ func (n *Node) createCertificates() (a advice) {
 	if !n.Report.Bare() {
 		a.On(decision.RestartKubelet, n.Name) // it reads its own certificate, and ends the back-off of the pods
 	}
-	a.Sayf("On %s, %s missing or damaged: %s.", n.Name, plural(len(lost), "a certificate is", "certificates are"), notation.List(lost))
+	a.Sayf("On %s, %s missing or damaged: %s.", n.Name, english.PluralWord(len(lost), "a certificate is", "certificates are"), notation.List(lost))
 	return a
 }
 

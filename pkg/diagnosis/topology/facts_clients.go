@@ -189,8 +189,8 @@ func (c *ControlPlane) unaskedMembers() (urls []string) {
 		}
 		for _, u := range n.Report.APIServer.EtcdServers {
 			asked := slices.ContainsFunc(c.Nodes, func(o Node) bool {
-				byHostname := o.Report != nil && o.Report.Hostname == hostOf(u)
-				return o.Host == hostOf(u) || slices.Contains(o.hosts(), hostOf(u)) || byHostname
+				byHostname := o.Report != nil && o.Report.Hostname == notation.HostOf(u)
+				return o.Host == notation.HostOf(u) || slices.Contains(o.hosts(), notation.HostOf(u)) || byHostname
 			})
 			if !asked {
 				urls = append(urls, u)

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 )
 
 // Some causes of a crash loop leave no trace in etcd's files, so only its log shows them.
@@ -44,7 +46,7 @@ func (r *Report) lostAddress() string {
 	for _, u := range slices.Concat(r.Etcd.ListenPeerURLs, r.Etcd.ListenClientURLs) {
 		_, address, _ := strings.Cut(u, "://")
 		if address != "" && strings.Contains(why, " "+address) {
-			return hostOf(u)
+			return notation.HostOf(u)
 		}
 	}
 	return ""

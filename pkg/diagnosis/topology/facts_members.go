@@ -272,7 +272,7 @@ func onLoopback(urls []string) bool {
 // name returns the name of a member, or its host if it was never started.
 func (m *Member) name() string {
 	if m.Name == "" && len(m.PeerURLs) > 0 {
-		return hostOf(m.PeerURLs[0])
+		return notation.HostOf(m.PeerURLs[0])
 	}
 	return cmp.Or(m.Name, m.ID)
 }
@@ -309,13 +309,13 @@ func byHost(n *Node, m Member) bool {
 	if sameName || n.Host == m.Name {
 		return true
 	}
-	return slices.ContainsFunc(m.PeerURLs, func(u string) bool { return hostOf(u) == n.Host })
+	return slices.ContainsFunc(m.PeerURLs, func(u string) bool { return notation.HostOf(u) == n.Host })
 }
 
 // byAddress compares nodes that do not answer and whose addresses are known from Kubernetes.
 func (c *ControlPlane) byAddress(n *Node, m Member) bool {
 	return n.Report == nil && c.Kubernetes != nil && slices.ContainsFunc(c.Kubernetes.Nodes, func(kn KubeNode) bool {
-		return kn.Name == n.Host && slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(kn.Addresses, hostOf(u)) })
+		return kn.Name == n.Host && slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(kn.Addresses, notation.HostOf(u)) })
 	})
 }
 
@@ -331,7 +331,7 @@ func (n *Node) hosts() (hosts []string) {
 		}
 	}
 	for _, u := range urls {
-		hosts = append(hosts, hostOf(u))
+		hosts = append(hosts, notation.HostOf(u))
 	}
 	return hosts
 }
@@ -372,16 +372,8 @@ func (n *Node) is(kn KubeNode) bool {
 	hosts := append(n.hosts(), n.Host)
 	if n.Member != nil {
 		for _, u := range n.Member.PeerURLs {
-			hosts = append(hosts, hostOf(u))
+			hosts = append(hosts, notation.HostOf(u))
 		}
 	}
 	return slices.ContainsFunc(hosts, func(h string) bool { return h != "" && slices.Contains(kn.Addresses, h) })
-}
-
-func hostOf(raw string) string {
-	u, err := url.Parse(raw)
-	if err != nil {
-		return ""
-	}
-	return u.Hostname()
 }

@@ -432,7 +432,7 @@ func (c *ControlPlane) stale(n *Node) bool {
 
 func address(m *Member) string {
 	for _, u := range m.PeerURLs {
-		if h := hostOf(u); h != "" && !notation.IsLoopback(h) {
+		if h := notation.HostOf(u); h != "" && !notation.IsLoopback(h) {
 			return h
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
@@ -109,7 +111,7 @@ func (r *Report) renewWithoutEtcd() string {
 
 // renewByHand returns the step for certificates that kubeadm does not manage.
 func renewByHand(files ...string) Step {
-	return Step{Do: DoNote, Arg: fmt.Sprintf("renew %s with the tool that created %s, then", notation.List(files), plural(len(files), "it", "them"))}
+	return Step{Do: DoNote, Arg: fmt.Sprintf("renew %s with the tool that created %s, then", notation.List(files), english.PluralWord(len(files), "it", "them"))}
 }
 
 // renewedElsewhere reports whether it is the certificate of an API server for an etcd on other hosts.

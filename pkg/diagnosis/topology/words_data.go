@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/contents"
@@ -24,7 +25,7 @@ func dataClause(stopped []*Node) (text string, intact bool) {
 			return fmt.Sprintf("the database of %s was not checked (%s)", n.Name, why), false
 		}
 	}
-	return plural(len(stopped), "its", "their") + " data is intact", true
+	return english.PluralWord(len(stopped), "its", "their") + " data is intact", true
 }
 
 // salvageClause says what a restore can get from the members. s is nil if none has data.
@@ -126,7 +127,7 @@ func (c *ControlPlane) lossClause(l Loss) string {
 	case l.Lost == 0:
 		return fmt.Sprintf("%s would lose nothing, as far as is known", name)
 	}
-	return fmt.Sprintf("%s would lose %s %s", name, humanize.Comma(l.Lost), plural(int(min(l.Lost, 2)), "revision", "revisions"))
+	return fmt.Sprintf("%s would lose %s %s", name, humanize.Comma(l.Lost), english.PluralWord(int(min(l.Lost, 2)), "revision", "revisions"))
 }
 
 // clock formats a time, without the date if it is today.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 )
 
@@ -48,15 +50,8 @@ func list(nodes []*Node) string { return notation.List(names(nodes)) }
 // clause returns a sentence as part of another sentence.
 func clause(sentence string) string { return strings.TrimSuffix(strings.TrimSpace(sentence), ".") }
 
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return one
-	}
-	return many
-}
-
 // anyOf is like list, with "or".
-func anyOf(nodes []*Node) string { return strings.Replace(list(nodes), " and ", " or ", 1) }
+func anyOf(nodes []*Node) string { return english.WordSeries(names(nodes), "or") }
 
 // clausesOn returns "on NODES, CLAUSE" for each clause that the reports of some nodes have.
 func clausesOn(nodes []*Node, clauseOf func(*Report) string) (clauses []string) {

@@ -2,9 +2,7 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 
@@ -112,7 +110,7 @@ func (s *nodeStatus) command(t hint.Target, step topology.Step) string {
 	case topology.DoNote:
 		return "# " + step.Arg + ":"
 	case topology.DoSave:
-		return hint.OnNode("save", freeName()).Shell(step.Arg).For(t)
+		return hint.OnNode("save", hint.FreeName("snapshot.db", "snapshot-", ".db")).Shell(step.Arg).For(t)
 	case topology.DoPlan:
 		return hint.OnNode("plan", "SNAPSHOT").For(t)
 	case topology.DoRun:
@@ -147,17 +145,6 @@ func (s *nodeStatus) otherHosts() (logins []string) {
 		}
 	}
 	return logins
-}
-
-// freeName returns a name for a snapshot that no file in the current directory has, because save does not replace files.
-func freeName() string {
-	name := "snapshot.db"
-	for n := 2; ; n++ {
-		if _, err := os.Lstat(name); err != nil {
-			return name
-		}
-		name = fmt.Sprintf("snapshot-%d.db", n)
-	}
 }
 
 // Words returns the result as text that fits one screen. The verdict comes last, because the end of the
