@@ -25,6 +25,7 @@ func spelledOut() map[string]string {
 		"pkg/storage/schema/lock.go":        "a constant, for users of other programs",
 		"pkg/host/service/systemd.go":       "a comment in a file on the node",
 		"pkg/host/barrier/barrier.go":       "the text of a file on the node",
+		"pkg/host/barrier/vacate.go":        "the text of a file on the node",
 		"plugins/etcdrestore/othertools.go": "a table of commands that users may have meant",
 		"plugins/snapshotx/elsewhere.go":    "a table of commands that users may have meant",
 	}

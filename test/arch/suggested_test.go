@@ -62,6 +62,7 @@ func suggested() map[string]string {
 		"systemctl restart":                "TestAdvice",
 		"systemctl start":                  "TestSuggestions",
 		"systemctl stop":                   "TestRecoverActs",
+		"systemctl mask":                   "(recover runs it, and only shows it; TestRecoverActs)",
 		"systemctl status":                 "TestAdviceOnMachines",
 		"systemctl unmask":                 "TestAdviceOnCauses",
 		"tail -":                           "TestAdvice",

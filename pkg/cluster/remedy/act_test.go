@@ -30,7 +30,7 @@ func TestActions(t *testing.T) {
 		{situation: "cp2 no kubelet, cp3 off", want: "cp2 start kubelet"},
 		{situation: "cp3 stopped, cp3 no kubelet, cp3 with two manifests", want: "cp3 move stray etcd.yaml.bak, cp3 start kubelet"},
 		{situation: "cp2 beside a leftover process", want: "cp2 end leftover"},
-		{situation: "cp1 cp2 beside a leftover process, cp3 off, no API", want: "cp1 end leftover"}, // a diagnosis follows each
+		{situation: "cp1 cp2 beside a leftover process, cp3 off, no API", want: "cp1 end leftover, cp2 end leftover"}, // neither serves
 		{situation: "cp1 leaderless, cp2 beside a leftover process, cp3 off, no API", want: "cp2 end leftover"},
 		{situation: "cp2 beside a leftover process without a log", want: "cp2 end leftover"},
 		{situation: "cp3 half joined"},

@@ -30,7 +30,7 @@ func TestActionsEnd(t *testing.T) {
 		"plain --yes":         {want: remedy.ErrNotAccepted},
 		"another risk":        {accept: []string{"reconfigure"}, want: remedy.ErrNotAccepted},
 		"they do not help":    {accept: []string{"restart"}, want: remedy.ErrManual, started: "cp2 cp3", says: "Done: cp2 and cp3: start it"},
-		"the first one fails": {accept: []string{"restart"}, fails: "cp2", want: remedy.ErrManual, started: "cp2", says: "Failed: cp2: start it: broken"},
+		"the first one fails": {accept: []string{"restart"}, fails: "cp2", want: remedy.ErrManual, started: "cp2 cp3", says: "Failed: cp2: start it: broken"},
 		"one is refused":      {accept: []string{"restart"}, refuses: "cp2", want: remedy.ErrManual, started: "cp3", says: "Not done: cp2: start kubelet: masked"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -14,6 +14,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/run/nodefix"
+	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
@@ -110,17 +112,26 @@ func TestConsent(t *testing.T) {
 		{"cp2 differs", "", []string{"backup"}, remedy.ErrNotAccepted},
 		{"cp1 hangs, cp2 cp3 damaged", "", nil, remedy.ErrNotAccepted},
 		{"cp1 hangs, cp2 cp3 damaged", "", []string{"unproven"}, errAsked},
+		{"cp1 hangs, cp2 cp3 damaged", "", []string{"unproven"}, preflight.ErrPreflight}, // before etcd is stopped
 		{"cp1 hangs, cp2 cp3 damaged", "all well", []string{"unproven"}, remedy.ErrOutdated},
 		{"cp3 empty", "cp3 stopped", nil, remedy.ErrOutdated},
 	} {
 		t.Run(c.first+" "+c.then, func(t *testing.T) {
 			t.Parallel()
+			var checks nodefix.Preview
+			if errors.Is(c.want, preflight.ErrPreflight) {
+				checks.Error = "no kubeconfig"
+			}
+
 			nodes := &fleet.Nodes{}
 			for i, answer := range topologytest.Situation(t, 3, c.first).Answers {
 				nodes.All = append(nodes.All, &fleettest.Node{Host: answer.Host, Answer: func(args []string) (any, error) {
 					now := answer
 					if c.then != "" {
 						answer = topologytest.Situation(t, 3, c.then).Answers[i]
+					}
+					if slices.Contains(args, "fix") { // the checks before the question
+						return nodeapi.FixAnswer{Previews: []nodefix.Preview{checks}}, nil
 					}
 					if !slices.Contains(args, "status") || now.Err != nil {
 						return nil, errors.Join(now.Err, errAsked)
