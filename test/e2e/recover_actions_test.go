@@ -81,6 +81,7 @@ func TestRecoverActs(t *testing.T) {
 		n.Shell(t, "grep -x '/no-swapfile.*' /var/lib/etcd-restore/kept-*/etc/fstab")
 	})
 	t.Run("reboot", func(t *testing.T) {
+		n.Shell(t, "cp /lib/systemd/system/kubelet.service /etc/systemd/system; sync -f /etc") // the lab does not keep /lib
 		r.powerOff(t, n)
 		r.powerOn(t, n.Name)
 		requireText(t, n.Shell(t, "cat /etc/fstab; systemctl is-enabled swap.target || true"), "# "+swapEntry, "masked")
@@ -351,7 +352,7 @@ func (r *reader) answer(t *testing.T, question, name, consent string) (result la
 func fixOn(t *testing.T, n *lab.Node, kind, arg, digest string) string {
 	t.Helper()
 	const request = `{"Apply": %t, "Tasks": [{"Kind": %q, "Arg": %q, "Digest": %q}]}`
-	return n.Must(t, node("fix", fmt.Sprintf(request, digest != "", kind, arg, digest))...)
+	return n.Must(t, node("request", "fix", fmt.Sprintf(request, digest != "", kind, arg, digest))...)
 }
 
 // previewOn returns a node's answer to an action. Its own guards apply even if the workstation's facts are outdated.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
@@ -122,6 +123,30 @@ func TestNoActionDuringRun(t *testing.T) {
 	in.Answers[0].Runs = []topology.Run{{Name: "b", State: "damaged", Error: "unreadable"}}
 	if got := describeActions(choose(t, in)); got != "" {
 		t.Error(got)
+	}
+}
+
+// recover asks about a member that --ssh does not name only if its peer URL does not answer.
+func TestUnaskedMember(t *testing.T) {
+	t.Parallel()
+	in := topologytest.Situation(t, 2, "cp1 leaderless, cp2 not asked, no API")
+	if without := WithoutUnasked(choose(t, in).Plane); without != nil {
+		t.Errorf("its peer URL may answer: %+v", without)
+	}
+
+	in.Answers[0].Report.Failure = &node.Failure{UnreachedPeers: []node.Link{{URL: "https://10.0.0.2:2380", Error: "no route to host"}}}
+	plane := choose(t, in).Plane
+	without := WithoutUnasked(plane)
+	if without == nil {
+		t.Fatal(plane.Verdict.Message)
+	}
+	if open, _ := without.Open(plane); len(open) != 1 || open[0].Name != "cp2" {
+		t.Errorf("the questions are about %v", open)
+	}
+
+	then, err := topology.New(in, topology.Choice{Exclude: without.Exclude, Destroyed: without.Destroyed})
+	if kit.Must(t, err); Choose(then, false).Kind != Restore {
+		t.Errorf("without %v: %s", without.Exclude, then.Verdict.Message)
 	}
 }
 

@@ -41,6 +41,15 @@ func RestoreWithout(plane *topology.ControlPlane) *Without {
 	return &Without{First: first, Exclude: exclude, Destroyed: destroyed, NeedsShell: needsShell(d.Actions[restoreStart:])}
 }
 
+// WithoutUnasked returns what the user would have to give up for a restore, if members that were not asked may be gone.
+// Otherwise it returns nil. Only a survey without these members shows whether a restore would follow.
+func WithoutUnasked(plane *topology.ControlPlane) *Without {
+	if !plane.UnaskedMayBeGone() {
+		return nil
+	}
+	return &Without{Exclude: stillToExclude(plane), Destroyed: plane.MayContinue()}
+}
+
 // stillToExclude returns the nodes that block a restore, and that the user has not excluded.
 func stillToExclude(plane *topology.ControlPlane) []string {
 	nodes, _ := plane.ToLeaveOut()

@@ -138,6 +138,18 @@ func (c *ControlPlane) Removable() (nodes []*Node) {
 	return nodes
 }
 
+// UnaskedMayBeGone reports whether the quorum lacks members that were not asked, and no running member can connect to them.
+func (c *ControlPlane) UnaskedMayBeGone() bool {
+	unasked := c.unasked()
+	running := c.votersIn(NoLeader, Hanging)
+	mayAnswer := func(n *Node) bool {
+		reaches := func(asker *Node) bool { return !asker.Report.cannotReach(n.Member) }
+		return n.State != NotAsked || n.Member == nil || slices.ContainsFunc(running, reaches)
+	}
+	mayServe := c.quorate() || c.elsewhere() != ""
+	return !mayServe && len(unasked) > 0 && len(running) > 0 && !slices.ContainsFunc(unasked, mayAnswer)
+}
+
 // SideActions returns the actions of the findings. With a quorum they do not depend on the decision, which may be about a
 // member that needs the user.
 func (c *ControlPlane) SideActions() (lists [][]decision.Action) {

@@ -49,6 +49,8 @@ func (n *Node) stateOf(component string) (state string, since time.Time) {
 		case c.Name != component || k == nil:
 		case k.State == string(cri.Running) && k.Started != nil:
 			return running, *k.Started
+		case k.Restarts > 0 && n.Report.Kubelet.Running: // its end is only the last crash
+			return looping, time.Time{}
 		case k.Finished != nil:
 			return stopped, *k.Finished
 		}
@@ -82,7 +84,7 @@ func planRestart(ctx context.Context, n *Node, t Task) (*Plan, error) {
 	default:
 		p = &Plan{Does: "restart " + t.Arg, Do: func(ctx context.Context, _ string) error { return n.replacePod(ctx, t.Arg, grace) }}
 		p.State, p.Since = n.stateOf(t.Arg)
-		isFresh := p.State == stopped || p.Since.After(n.Facts.Kubelet.State.Started)
+		isFresh := p.State != running || p.Since.After(n.Facts.Kubelet.State.Started)
 		if t.AfterRenewal && n.followsRenewal(p.Since) {
 			isFresh = true
 		}

@@ -10,6 +10,20 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
+// A container that the kubelet keeps starting was not stopped on purpose.
+func TestCrashLoopIsNotStopped(t *testing.T) {
+	t.Parallel()
+	server := topology.Component{Name: "kube-apiserver", Container: &topology.Container{State: "exited", Restarts: 3}}
+	for kubeletRuns, want := range map[bool]string{true: looping, false: stopped} {
+		n := &Node{Report: new(topology.Report)}
+		n.Report.Manifests.Components = []topology.Component{server}
+		n.Report.Kubelet.Running = kubeletRuns
+		if got, _ := n.stateOf(server.Name); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestKubeletStartsNoEmptyEvents(t *testing.T) {
 	t.Parallel()
 	report := topologytest.Situation(t, 3, "cp3 stopped, cp3 no kubelet").Answers[2].Report

@@ -9,7 +9,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
-	"github.com/etcd-restore/etcd-restore/pkg/host/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 )
 
@@ -20,7 +19,7 @@ func (e *evaluation) next() string {
 }
 
 // members checks that all members return the same list, without learners and members that were never
-// started. After a restore, no planned member may be missing.
+// started. After a restore, it compares them with the plan.
 func (e *evaluation) members(f *finding) {
 	e.forced(f)
 	answering := e.answering(f)
@@ -77,7 +76,7 @@ func (e *evaluation) forced(f *finding) {
 
 // planned compares the members with those of the restore, which created the cluster with exactly these
 // members. Additional members joined later, with rejoin or kubeadm, and missing members were removed
-// later. A missing member is only a fault while its node exists.
+// later. A missing member is only a fault if its node answers, and is not excluded.
 func (e *evaluation) planned(f *finding, list Etcd) {
 	if e.run == nil {
 		return
@@ -92,24 +91,12 @@ func (e *evaluation) planned(f *finding, list Etcd) {
 		there[m.Name] = true
 	}
 	for name, id := range e.run.Members {
-		if !there[name] && !e.gone(name) {
+		answers := slices.ContainsFunc(e.facts, func(n Facts) bool { return n.Node == name })
+		if !there[name] && answers {
 			f.fail("member %s (%s) in the plan is missing", name, id)
 			f.next = cmp.Or(f.next, e.next())
 		}
 	}
-}
-
-// gone reports whether a node was removed from the control plane, as after kubectl delete node.
-func (e *evaluation) gone(name string) bool {
-	if slices.ContainsFunc(slices.Concat(e.facts, e.silent), func(n Facts) bool { return n.Node == name }) {
-		return false
-	}
-	if !e.hasServers { // only the user's list of hosts could show it
-		return true
-	}
-	var unknown finding
-	n, ok := e.witness(&unknown, func(a API) string { return a.NodesError })
-	return ok && !slices.ContainsFunc(n.API.Nodes, func(k apiserver.Node) bool { return k.Name == name })
 }
 
 func idsOf(members []Member) []string {

@@ -125,6 +125,12 @@ func TestEvaluate(t *testing.T) {
 			f[2].Run.Decision, f[2].Run.ClusterID = "20261126T115900Z-0000", "c9"
 		}, says: "cp4 joined since"},
 		"replaced by a node of another name": {change: func(f []Facts) { join(f, "cp4"); f[2].Run = nil }, says: "cp4 (b3)"},
+		"removed, and its node is off": {change: func(f []Facts) {
+			for i := range f {
+				f[i].Etcd.Members = f[i].Etcd.Members[:2]
+			}
+			f[2] = Facts{Node: "cp3", Error: "off"} // its Node remains
+		}, scope: Scope{Excluded: []string{"cp3"}}},
 		"removed with its node": {change: func(f []Facts) {
 			for i := range f {
 				f[i].Etcd.Members, f[i].API.Nodes = f[i].Etcd.Members[:2], f[i].API.Nodes[:2]

@@ -310,6 +310,9 @@ func (r *recovering) finishActions(err error) error {
 	r.report.Outcome = outcomeManual
 	r.report.State = r.latest.Verdict.State
 	r.report.Message = r.latest.Verdict.Message
+	if checks := r.report.Check; checks != nil && checks.Err() != nil {
+		r.report.describeOpenChecks(checks.Err())
+	}
 	r.report.Next = []string{r.again(nil, nil).For(r)}
 	if errors.Is(err, output.ErrDeclined) { // its text says that nothing was changed
 		err = output.WithHint(errors.New("the next fix was not confirmed"), "%s", hint.Again())

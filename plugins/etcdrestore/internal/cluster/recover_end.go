@@ -87,17 +87,22 @@ func (r *recovering) verifyHealthy(ctx context.Context, plane *topology.ControlP
 // reportOpenChecks reports a control plane whose etcd needs no remedy, and whose checks have ended with err. It returns err.
 func (r *recovering) reportOpenChecks(ctx context.Context, plane *topology.ControlPlane, err error) error {
 	r.report.Outcome = outcomeManual
-	r.report.State = topology.StateUnknown
-	if errors.Is(err, proof.ErrFailed) {
-		r.report.State = topology.StateDegraded
-	}
-	r.report.Message = "etcd needs no repair, but some checks have not passed, and recover has no fix for them."
-	if at := slices.IndexFunc(r.report.Check.Results, func(c proof.Result) bool { return c.State == proof.Failed }); at >= 0 {
-		r.report.Message = strings.TrimSuffix(r.report.Check.Results[at].Evidence, ".") + ". " + r.report.Message
-	}
+	r.report.describeOpenChecks(err)
 	r.report.Next = append(r.report.Next, r.checkCommand())
 	r.addAdvice(ctx, plane)
 	return err
+}
+
+// describeOpenChecks sets the state and the message for checks that have ended with err, although etcd is healthy.
+func (r *recoveryReport) describeOpenChecks(err error) {
+	r.State = topology.StateUnknown
+	if errors.Is(err, proof.ErrFailed) {
+		r.State = topology.StateDegraded
+	}
+	r.Message = "etcd needs no repair, but some checks have not passed, and recover has no fix for them."
+	if at := slices.IndexFunc(r.Check.Results, func(c proof.Result) bool { return c.State == proof.Failed }); at >= 0 {
+		r.Message = strings.TrimSuffix(r.Check.Results[at].Evidence, ".") + ". " + r.Message
+	}
 }
 
 // addAdvice adds the findings and steps of status for a healthy control plane, and the command that uses the backup.

@@ -22,6 +22,9 @@ func (r *recovering) giveUp(ctx context.Context, last *remedy.Remedy) (bool, err
 	if without := remedy.RestoreWithout(last.Plane); without != nil {
 		return r.giveUpForRestore(ctx, last.Plane, without)
 	}
+	if without := remedy.WithoutUnasked(last.Plane); without != nil {
+		return r.giveUpForRestore(ctx, last.Plane, without)
+	}
 	return r.giveUpMembers(ctx, last.Plane)
 }
 
