@@ -16,8 +16,11 @@ import (
 // fixProblems returns the decision for a control plane whose members all serve. It begins with the broken links.
 func (c *ControlPlane) fixProblems() *decision.Decision {
 	state, summary := StateDegraded, c.healthyClause()+": no restore needed."
-	if c.noAPIServer() {
+	switch {
+	case c.noAPIServer():
 		state, summary = StateDown, c.healthyClause()+", but no API server is ready."
+	case c.unanswered && c.endpointIsDown():
+		state = StateDown
 	}
 
 	a := c.fixLinks()

@@ -14,6 +14,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
@@ -74,9 +75,18 @@ func (c *ControlPlane) brokenEndpoint(r *Report) []problem {
 		p.steps = []Step{{Do: DoWatch}}
 		p.goal = decision.ToWait
 	default:
-		p.steps = fixThen("getent hosts "+notation.HostOf(e.URL)+"; ip -brief address", "repair that load balancer or virtual address, its name, or the network to it")
+		p.steps = endpointSteps(notation.HostOf(e.URL))
 	}
 	return []problem{p}
+}
+
+// endpointSteps returns the steps for an endpoint that does not answer at a name or an address.
+func endpointSteps(host string) []Step {
+	const fix = "repair that load balancer or virtual address"
+	if _, err := netip.ParseAddr(host); err == nil {
+		return fixThen("ip route get "+hint.Path(host), fix+", or the network to it")
+	}
+	return fixThen("getent hosts "+hint.Path(host)+"; ip -brief address", fix+", its name, or the network to it")
 }
 
 // ownEndpointDown returns sentences about an endpoint that is only known to fail from this machine, or "".

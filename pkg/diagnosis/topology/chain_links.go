@@ -347,11 +347,13 @@ func (r *Report) cannotReach(m *Member) bool {
 }
 
 // cutOffFrom returns the running voters, if they cannot reach any of some nodes, and these do not answer this machine either.
+// Nodes that were not asked only count if they are too few for a quorum.
 func (c *ControlPlane) cutOffFrom(hidden []*Node) []*Node {
 	running := c.votersIn(Serving, NoLeader, Hanging, NoAnswer)
 	for _, n := range running {
 		mayBeUp := func(peer *Node) bool {
-			return peer.State != Unreached || peer.Member == nil || !n.Report.cannotReach(peer.Member)
+			silent := peer.State == Unreached || peer.State == NotAsked && len(hidden) < c.Verdict.Quorum
+			return !silent || peer.Member == nil || !n.Report.cannotReach(peer.Member)
 		}
 		if !n.Report.IsCutOff() || slices.ContainsFunc(hidden, mayBeUp) {
 			return nil

@@ -76,7 +76,7 @@ func (p program) problem(why cause) problem {
 		return p.unusableManifest()
 	case why == programDamaged && p.runner(p.name).ByKubelet():
 		return p.linkFixedBy(message, decision.Action{Kind: decision.PullImage, Arg: p.name}, action)
-	case why == stoppedByKubelet: // its probe may only have failed while etcd was down
+	case why == stoppedByKubelet && p.facts().WrongProbe == "": // its probe may only have failed while etcd was down
 		return p.linkFixedBy(message, decision.Action{Kind: decision.RestartKubelet}, action)
 	case why.needsFix():
 	case why == notReady, p.runner(p.name).BySystemd() && p.name != node.EventsComponent:

@@ -141,6 +141,7 @@ func TestFirstBrokenLink(t *testing.T) {
 		"etcd is back":   {changes{noEtcd, links(node.Link{URL: own})}, "has not recovered yet", on(decision.RestartKubelet, "")},
 		"a typo":         {changes{exits(1, "Error: unknown flag: --audit", node.ProgramFailure{})}, "unknown flag: --audit", on(decision.FixProgram, server)},
 		"no volume":      {changes{exits(1, "open /etc/a: no such file", node.ProgramFailure{NotMounted: []string{"/etc/a"}})}, "/etc/a, which is in no volume", on(decision.FixProgram, server)},
+		"a wrong probe":  {changes{exits(137, "", node.ProgramFailure{WrongProbe: "its probe asks port 1"})}, "because its probe asks port 1", on(decision.FixProgram, server)},
 		"a damaged file": {changes{exits(139, "", node.ProgramFailure{})}, "SIGSEGV", on(decision.PullImage, server)},
 		"no kubelet":     {changes{noEtcd, topologytest.NoKubelet}, "the kubelet is not running", on(decision.StartKubelet, "")},
 		"swap": {
@@ -266,6 +267,8 @@ func TestCutOff(t *testing.T) {
 		{3, "cp1 hangs, cp2 cp3 off, no API", 2, topology.StateDown, "cp1 cannot connect to cp2 and cp3, so it has no quorum."},
 		{3, "cp1 leaderless, cp2 cp3 off, no API", 1, topology.StateUnknown, "cp2 and cp3"},
 		{3, "cp1 leaderless, cp2 cp3 not asked, no API", 2, topology.StateUnknown, "cp2 and cp3"},
+		{2, "cp1 leaderless, cp2 not asked, no API", 1, topology.StateDown, "cp1 cannot connect to cp2, so it has no quorum."},
+		{2, "cp1 leaderless, cp2 not asked, no API", 0, topology.StateUnknown, "cp2"},
 		{2, "cp1 hangs, cp2 off, no API", 1, topology.StateDown, ""},
 	} {
 		input := topologytest.Situation(t, tc.size, tc.situation)

@@ -89,7 +89,12 @@ func (c *ControlPlane) undetermined() *decision.Decision {
 		nodes := c.hiddenNodes(false)
 		a.Say(emptySentence(anew, nodes))
 		a.Append(c.findOut(nodes))
-		if len(anew) == 0 {
+		switch cut := c.cutOffFrom(nodes); {
+		case len(anew) > 0:
+		case len(cut) > 0:
+			a.Reasons = slices.Insert(a.Reasons, 0, cutOffSentence(cut, nodes))
+			return a.In(StateDown)
+		default:
 			a.Say("It is not known whether etcd is up.")
 		}
 		return a.In(StateUnknown)
@@ -112,12 +117,15 @@ func (c *ControlPlane) undetermined() *decision.Decision {
 	case len(anew) > 0:
 	case len(cut) > 0:
 		state = StateDown
-		sentence := fmt.Sprintf("%s cannot connect to %s, so %s no quorum.", list(cut), list(hidden), english.PluralWord(len(cut), "it has", "they have"))
-		a.Reasons = slices.Insert(a.Reasons, 0, sentence)
+		a.Reasons = slices.Insert(a.Reasons, 0, cutOffSentence(cut, hidden))
 	default:
 		a.Sayf("The quorum is lost, unless %s still %s it.", list(nodes), english.PluralWord(len(nodes), "has", "have"))
 	}
 	return c.restoreIfGone(a, hidden).In(state)
+}
+
+func cutOffSentence(cut, hidden []*Node) string {
+	return fmt.Sprintf("%s cannot connect to %s, so %s no quorum.", list(cut), list(hidden), english.PluralWord(len(cut), "it has", "they have"))
 }
 
 // emptySentence returns a sentence about the nodes that have started an empty cluster while others may serve, or "".

@@ -75,6 +75,9 @@ func (p program) clause(k cause) string {
 		}
 		return p.name + " " + how + ": the program in its image is damaged, or is for another processor"
 	case stoppedByKubelet:
+		if own.WrongProbe != "" {
+			return "the kubelet stops " + p.name + " after each start, because " + own.WrongProbe
+		}
 		return p.name + " is stopped after each start, without an error of its own. The kubelet does that if a probe fails, " +
 			"or if its cgroup driver differs from the runtime's"
 	case backingOff:
@@ -165,6 +168,9 @@ func (p program) fix() []Step {
 		}
 		return fixThen("uname -m", "replace the program: remove the containers of "+p.name+" and its image, and pull or load the image again", p.retry()...)
 	case stoppedByKubelet:
+		if own.WrongProbe != "" {
+			return p.edit("correct the port of its probes")
+		}
 		probe := "correct a probe that does not match --listen-metrics-urls"
 		if !p.isEtcd() {
 			probe = "correct a probe with a wrong address or port"

@@ -98,6 +98,7 @@ func (l *inspector) addEtcdFailure(ctx context.Context, found *Failure) {
 	found.MemoryLimit = p.MemoryLimit
 	found.OutOfMemory = p.OutOfMemory
 	found.MissingImage = p.MissingImage
+	found.WrongProbe = p.WrongProbe
 	found.EtcdErrors = p.Errors
 	found.Etcd = p.Unit
 	found.Leftover = l.hasLeftover()

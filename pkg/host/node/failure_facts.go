@@ -36,6 +36,7 @@ type Failure struct {
 	Missing []string `json:"missing,omitempty"` // files that etcd's flags name or that the kubelet needs, and that do not exist
 
 	MissingImage string `json:"missingImage,omitempty"` // etcd's image, if it is not on the node
+	WrongProbe   string `json:"wrongProbe,omitempty"`   // how the port of a probe differs from those at which etcd listens
 
 	// For the pod of a StatefulSet.
 	Pending  string `json:"pending,omitempty"`  // why etcd's container cannot be created
@@ -57,6 +58,7 @@ type ProgramFailure struct {
 	MemoryLimit  string      `json:"memoryLimit,omitempty"`
 	OutOfMemory  bool        `json:"outOfMemory,omitempty"`
 	MissingImage string      `json:"missingImage,omitempty"` // its image, if it is not on the node
+	WrongProbe   string      `json:"wrongProbe,omitempty"`   // how the port of a probe differs from those at which it listens
 	Missing      []string    `json:"missing,omitempty"`      // files in its flags that do not exist
 	NotMounted   []string    `json:"notMounted,omitempty"`   // files in its flags that are on the node, but in no volume of its pod
 }
@@ -66,7 +68,7 @@ func (f *Failure) Of(component string) ProgramFailure {
 	if component == nodesetup.EtcdComponent {
 		return ProgramFailure{
 			Name: component, Unit: f.Etcd, Errors: f.EtcdErrors, MemoryLimit: f.MemoryLimit, OutOfMemory: f.OutOfMemory,
-			MissingImage: f.MissingImage, Missing: f.Missing,
+			MissingImage: f.MissingImage, Missing: f.Missing, WrongProbe: f.WrongProbe,
 		}
 	}
 	for _, p := range f.Programs {

@@ -82,6 +82,7 @@ const lostAtBoot = "Unknown"
 func (l *inspector) addPod(p *ProgramFailure, file staticpod.File) {
 	f := l.facts
 	if program, err := file.Manifest.Program(ProgramOf(p.Name)); err == nil {
+		p.WrongProbe = wrongProbe(file.Manifest, ProgramOf(p.Name))
 		p.MemoryLimit = memoryLimit(file.Manifest, program.Name)
 		if slices.Contains(f.Runtime.Missing, program.Image) {
 			p.MissingImage = program.Image
