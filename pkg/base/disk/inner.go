@@ -12,7 +12,7 @@ import (
 // number of a device, it is the same after a reboot. The path need not exist.
 func InnerPath(p string) (inner string) {
 	const rootColumn, pointColumn = 3, 4
-	lines, _ := read(Mountinfo) // nil on other systems
+	lines, _ := readMountinfo(Mountinfo) // nil on other systems
 	p = Locate("", p)
 
 	innermost := ""

@@ -43,14 +43,10 @@ func parseFstab(file string) (entries []FstabEntry, err error) {
 	return entries, err
 }
 
-// ParseMountinfo returns the mount points in a file in the format of mountinfo. Mountinfo is empty if this process has changed its
-// root directory from a container's to the node's. Mounted then reads the table of process 1.
+// ParseMountinfo returns the mount points in a file in the format of mountinfo.
 func ParseMountinfo(file string) (paths []string, err error) {
 	const column = 4
-	lines, err := read(file)
-	if file == Mountinfo && err == nil && len(lines) == 0 {
-		lines, err = read(initMountinfo)
-	}
+	lines, err := readMountinfo(file)
 
 	for _, fields := range lines {
 		if len(fields) > column {
@@ -76,3 +72,13 @@ func read(file string) (lines [][]string, err error) {
 func unescape(field string) string { return octal.Replace(field) }
 
 var octal = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\043`, "#", `\134`, `\`)
+
+// readMountinfo returns the columns of each mount. Mountinfo is empty if this process has changed its root directory from
+// a container's to the node's. It then reads the table of process 1.
+func readMountinfo(file string) ([][]string, error) {
+	lines, err := read(file)
+	if file == Mountinfo && err == nil && len(lines) == 0 {
+		return read(initMountinfo)
+	}
+	return lines, err
+}

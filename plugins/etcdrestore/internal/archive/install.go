@@ -39,8 +39,8 @@ func NewCmdArchiveInstall(streams cli.Streams, opts *cli.Options) *cobra.Command
 		Use:   "install [URL]",
 		Short: "Start a continuous backup of this cluster",
 		Long: `Runs an archiver pod in kube-system on each control-plane node. One is active
-for each archive, and another takes over if it stops. The pods can only access
-etcd and a certificate for it, and keep running while the API servers are down.
+for each archive, and another takes over if it stops. An archiver only accesses
+etcd and the archive, and keeps running while the API servers are down.
 No image is pulled: this program is copied to the nodes, and runs in the API
 server's image. For GitOps, use --image.
 
