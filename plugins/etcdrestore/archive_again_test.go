@@ -74,6 +74,9 @@ func TestInstallKeepsHeartbeat(t *testing.T) {
 		if got.code != step.code || (string(secret.Data["ETCDCTL_HEARTBEAT"]) == url) != step.stored {
 			t.Errorf("%+v: %+v", step, got)
 		}
+		if isText := step.code == 0 && step.flags != "-o yaml"; isText && strings.Contains(got.out, "Heartbeat:") != step.stored {
+			t.Errorf("%+v: %s", step, got.out)
+		}
 		if strings.Contains(got.out+got.err+fmt.Sprint(p.objects), token) {
 			t.Errorf("%s: the output or an object has the URL: %+v", step.flags, got)
 		}

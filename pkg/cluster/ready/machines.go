@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"io/fs"
+	"slices"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
@@ -34,7 +36,25 @@ func (f *Facts) storeAgain() Preparation {
 // pkiIsAhead reports whether keep-pki has stored the current files after the last archived change. A rebuild uses them as
 // soon as the archive has a later change.
 func (f *Facts) pkiIsAhead() bool {
-	return f.archiversHavePKI() && !f.Archive.Late && f.Archive.PKI.Time.After(f.PKI.Time)
+	if !f.archiversHavePKI() || f.Archive.Late {
+		return false
+	}
+	stored := f.storedPKITime()
+	return stored != nil && stored.After(f.PKI.Time)
+}
+
+// storedPKITime returns when the files were last stored in the checked archive, or nil. The archives of other nodes have
+// their own versions, with other times.
+func (f *Facts) storedPKITime() *time.Time {
+	if !f.isPerNode() {
+		return f.Archive.PKI.Time
+	}
+	for _, n := range f.Archive.Nodes {
+		if slices.Contains(f.Known.Nodes, n.Node) {
+			return n.PKI
+		}
+	}
+	return nil
 }
 
 // archiversHavePKI reports whether the checked files come from the archive of the archivers, and that has the current ones.

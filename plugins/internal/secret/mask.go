@@ -27,10 +27,11 @@ const stars = "***"
 // Mask hides secrets in printed text. It also finds parts of them, and secrets that were quoted, escaped or
 // wrapped.
 type Mask struct {
-	wholes []string            // the secrets in all their forms, squeezed; without those in words
-	pieces map[string]struct{} // all substrings of wholes with size bytes
-	words  []string            // secrets that are shorter than size
-	manual string
+	wholes  []string            // the secrets in all their forms, squeezed; without those in words
+	pieces  map[string]struct{} // all substrings of wholes with size bytes
+	words   []string            // secrets that are shorter than size
+	origins []string            // of secret URLs with a long path, such as "https://host/". Other URLs may begin alike
+	manual  string
 
 	mu     sync.Mutex
 	public map[string]struct{} // names, paths and URLs that resemble a secret, and are not secret
@@ -64,6 +65,10 @@ func (m *Mask) Learn(root *cobra.Command, line []string) {
 }
 
 func (m *Mask) add(secret string) {
+	if u, err := url.Parse(secret); err == nil && u.Host != "" && len(u.RequestURI()) > size {
+		m.origins = append(m.origins, u.Scheme+"://"+u.Host+"/")
+	}
+
 	quoted := inside(strconv.Quote(secret))
 	forms := []string{secret, quoted, inside(strconv.QuoteToASCII(secret)), asJSON(secret), asJSON(quoted), url.QueryEscape(secret), url.PathEscape(secret)}
 	for i, form := range forms {
@@ -141,7 +146,8 @@ func (m *Mask) reveals(match string, at []int, public []bool) bool {
 	if private == 0 {
 		return false
 	}
-	longPart := private >= size && !m.inPublicName(match)
+	inOrigin := slices.ContainsFunc(m.origins, func(origin string) bool { return strings.Contains(origin, match) })
+	longPart := private >= size && !inOrigin && !m.inPublicName(match)
 	secret := longPart || m.hasWhole(match)
 	return secret && !strings.Contains(m.manual, strings.ToLower(match))
 }

@@ -252,3 +252,18 @@ func TestPartsOfPublicNames(t *testing.T) {
 		}
 	}
 }
+
+// TestSecretURL checks that a secret URL is hidden, and that URLs with a similar host stay exact.
+func TestSecretURL(t *testing.T) {
+	t.Parallel()
+	const hidden = "http://127.0.4.1:18131/ping/3f9c2a7e51"
+	mask, _ := secret.Guard(output.Streams{Out: io.Discard, ErrOut: io.Discard})
+	mask.Learn(tree(), []string{"--password", hidden})
+	for text, want := range map[string]string{
+		hidden: "***", "/ping/3f9c2a7e51": "***", "https://127.0.4.1:6443": "https://127.0.4.1:6443", "https://127.0.4.13:2379": "https://127.0.4.13:2379",
+	} {
+		if got := string(mask.Hide([]byte(text))); got != want {
+			t.Errorf("%s: got %s", text, got)
+		}
+	}
+}

@@ -372,6 +372,7 @@ func (o *ArchiveInstallOptions) install(ctx context.Context, in *installation, f
 	report.set = in.set
 	report.setArchives(in.nodes, o.directories)
 	report.keepsPKI = o.keepPKI
+	report.heartbeat = in.Config.Data[archivepods.HeartbeatName] != nil
 	report.JobsUnknown = in.noJobs
 
 	var pkiErr error

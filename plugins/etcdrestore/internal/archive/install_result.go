@@ -39,6 +39,7 @@ type archiveInstalled struct {
 	keepsPKI  bool              // the pods store the CAs when they change
 	pkiStored bool              // keep-pki need not run again
 	onlyOn    notation.NodePath // the directory of the archive, if it is on a disk of the only node
+	heartbeat bool              // the archivers call a monitor
 	copyFrom  string            // the one of Archives that the printed command copies
 }
 
@@ -68,6 +69,9 @@ func (a archiveInstalled) Words() string {
 
 	a.describe(&p, a.URL, time.Now())
 	a.describePKI(&p)
+	if a.heartbeat {
+		p.Fact("Heartbeat:", "the archivers call your URL while the archive is current")
+	}
 
 	p.Section("To list the backups:")
 	p.Command(hint.Plugin("archive status").For(a.target))

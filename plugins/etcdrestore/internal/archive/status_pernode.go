@@ -71,6 +71,7 @@ func (a *archiveStatus) describeChoice(p *output.Page) {
 		}
 		rows = append(rows, []string{archive.Location, notation.Period(archive.Last.Sub(archive.First)), fmt.Sprint(archive.Revision), state})
 	}
+	slices.SortFunc(rows[1:], slices.Compare)
 	p.Raw("")
 	p.Table(rows)
 	if k.Error != "" && a.verdict() != nil { // otherwise it is the error of the command
