@@ -31,7 +31,11 @@ func (c *ControlPlane) outdated() *decision.Decision {
 	if old := r.old(); caExpired(old) {
 		a.Sayf("The certificates on %s are no longer valid: %s. The data is not affected, and no restore is needed.", list(nodes), r.expiredClause(old))
 	} else {
-		a.Sayf("Certificates have expired on %s (%s on %s).", list(nodes), old[0].Name, formatMinute(*old[0].Expires))
+		which := old[0].Name + " on " + formatMinute(*old[0].Expires)
+		if len(old) > 1 {
+			which += fmt.Sprintf(", and %d more", len(old)-1)
+		}
+		a.Sayf("Certificates have expired on %s (%s).", list(nodes), which)
 		a.Say("The data is not affected, and no restore is needed: renew the certificates.")
 	}
 	if !c.canRenew(nodes[0]) {

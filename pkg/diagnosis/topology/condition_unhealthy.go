@@ -3,6 +3,7 @@ package topology
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -231,12 +232,18 @@ func (r *Report) full() bool {
 	return r.Data.QuotaUse >= 1 || slices.ContainsFunc(r.Health.Alarms, func(a string) bool { return strings.Contains(a, noSpace) })
 }
 
-// usage returns a clause about how much of the database is in use. The size of the file does not show this.
+// usage returns a clause with the size that etcd compares with its quota. The file is larger, because bbolt reserves space.
 func (r *Report) usage() string {
-	if r.Health.DBInUse == 0 || r.Data.DBSize == 0 {
+	size := uint64(math.Round(r.Data.QuotaUse * float64(r.Etcd.Quota)))
+	if size == 0 {
 		return ""
 	}
-	return fmt.Sprintf("; %s of its %s are in use", humanize.Bytes(uint64(r.Health.DBInUse)), humanize.Bytes(uint64(r.Data.DBSize)))
+
+	free := ""
+	if used := uint64(r.Health.DBInUse); used > 0 && used < size {
+		free = ", including " + humanize.Bytes(size-used) + " of free pages"
+	}
+	return fmt.Sprintf("; it has %s%s, and the quota is %s", humanize.Bytes(size), free, humanize.Bytes(uint64(r.Etcd.Quota)))
 }
 
 // nearlyFull returns a warning if the database may soon be full. etcd still serves, so no urgent step

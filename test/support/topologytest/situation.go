@@ -362,7 +362,10 @@ func toOne() map[string]func(*topology.Input, int) {
 		"hangs": report(func(r *topology.Report) {
 			r.Health = topology.Health{Error: "deadline exceeded", Reason: reason.NoAnswer}
 		}),
-		"full": report(func(r *topology.Report) { r.Health.Alarms, r.Health.DBInUse = []string{"NOSPACE"}, 4e6 }),
+		"full": report(func(r *topology.Report) {
+			r.Health.Alarms, r.Health.DBInUse = []string{"NOSPACE"}, 4e6
+			r.Etcd.Quota, r.Data.QuotaUse = 16e6, 1
+		}),
 		"differs": func(in *topology.Input, i int) { // every member reports all alarms
 			id, _ := strconv.ParseUint(in.Answers[i].Report.Data.MemberID, 16, 64)
 			for _, a := range in.Answers {

@@ -51,7 +51,7 @@ The risks for --accept are:
   unproven      writes that only the lost members had may be missing
   repair        the data is rebuilt from a damaged database
   loss          some data is lost, or newer data is set aside
-  backup        changes since the backup are lost
+  backup        writes after the restored data are lost
   divergent     data with another history is set aside, or the backup is from
                 another cluster
   other-run     another user or command may have begun the unfinished restore

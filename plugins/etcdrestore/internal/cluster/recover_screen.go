@@ -195,6 +195,9 @@ func brokenMembers(plane *topology.ControlPlane) string {
 		if plane.Unstarted(&n) {
 			state = neverStarted
 		}
+		if state == topology.Foreign && n.Report.Revision() == 1 {
+			state = keyless
+		}
 		if state != topology.Serving && (n.Report == nil || n.Report.Role.HasEtcd()) {
 			names[state] = append(names[state], n.Name)
 		}
@@ -207,12 +210,15 @@ func brokenMembers(plane *topology.ControlPlane) string {
 	var sentences []string
 	for _, state := range slices.Sorted(maps.Keys(names)) {
 		condition := cmp.Or(stateTexts[state], "is "+string(state))
+		if state == topology.Emptied && len(names[state]) == 1 { // a wrong path may be the cause
+			condition += output.Prefixed(" from ", plane.Node(names[state][0]).Report.Data.Path)
+		}
 		sentences = append(sentences, fmt.Sprintf("etcd on %s %s.", notation.List(names[state]), condition))
 	}
 
 	count := fmt.Sprintf("%d of %d members healthy.", v.Serving, v.Voters)
 	if v.Serving == 0 { // the verdict counts the running members then
-		count = "No member serves."
+		count = "No member serves the cluster's data."
 	}
 	return strings.Join(append(sentences, count), " ")
 }
@@ -223,13 +229,17 @@ const notMember topology.State = "not a member"
 // neverStarted replaces the state of a member that was only added.
 const neverStarted topology.State = "never started"
 
+// keyless replaces the state of a member with another cluster ID that has never stored a key.
+const keyless topology.State = "keyless"
+
 // stateTexts continues "etcd on NODE" for the states whose names do not fit after "is".
 var stateTexts = map[topology.State]string{
 	neverStarted:        "was added, and never started",
+	keyless:             "has no keys, and may have started with an empty directory",
 	topology.NoLeader:   "has no leader",
 	topology.Hanging:    "does not answer",
 	topology.NoAnswer:   "could not be queried",
-	topology.Emptied:    "is running, but has lost its data",
+	topology.Emptied:    "serves an empty cluster",
 	topology.Damaged:    "has damaged data",
 	topology.Foreign:    "has the data of another cluster or of a removed member",
 	topology.NoData:     "has no data",
@@ -247,7 +257,7 @@ var riskTexts = map[remedy.Risk]string{
 	remedy.Unproven:    "the last writes may be missing",
 	remedy.Repair:      "the data is rebuilt from a damaged database",
 	remedy.Loss:        "some data is lost, or newer data is set aside",
-	remedy.Backup:      "changes since the backup are lost",
+	remedy.Backup:      "writes after the restored data are lost",
 	remedy.Divergent:   "the wrong history or cluster may be kept",
 	remedy.OtherRun:    "another user or command may have begun it",
 	remedy.OtherSource: "the source is not the backup you named",
@@ -318,11 +328,28 @@ func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 	}
 
 	s.Loses = cmp.Or(output.Joined("; ", lost...), "none, as verified with the WALs of the members")
+	s.Notes = append(s.Notes, staleSource(search.Plane, from)...)
 	s.Notes = append(s.Notes, search.Passed...)
 	s.routine.Always = append(s.routine.Always, search.Older...)
 	if !from.Complete {
 		s.Notes = append(s.Notes, search.Ignored()...)
 	}
+}
+
+// staleSource returns a warning if the source is another directory of a node whose etcd serves an empty cluster. A user who
+// corrects a wrong path after the restore would bring back old data.
+func staleSource(plane *topology.ControlPlane, from *remedy.Source) []string {
+	for _, n := range plane.Nodes {
+		if n.State != topology.Emptied {
+			continue
+		}
+		for _, dir := range n.Report.Directories() {
+			if from.Name == (notation.NodePath{Node: n.Name, File: dir.Path}).String() {
+				return []string{"the restore only copies " + dir.Path + ": do not point etcd at it afterwards"}
+			}
+		}
+	}
+	return nil
 }
 
 // describeLoss returns the details of a loss. Those that name keys precede the revisions, because the screen cuts a long text.

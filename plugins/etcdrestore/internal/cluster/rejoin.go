@@ -122,7 +122,7 @@ func rejoinConfirmation(members string, takes time.Duration) confirmation {
 	return confirmation{
 		action:   "give " + members + " the data of the other members",
 		loss:     []string{"none in the cluster; data that only " + members + " has is set aside"},
-		downtime: "about " + duration + " for each member, while the others stay up",
+		downtime: "about " + duration + " for each member that rejoins; the others stay up",
 		wayBack:  wayBack{text: "none for the old member, which is removed; its files are kept"},
 	}
 }
