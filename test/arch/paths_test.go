@@ -40,7 +40,7 @@ func localWork() []string {
 	return []string{
 		"plugins/etcdrestore/internal/node", "plugins/snapshotx", "pkg/backup/archiver", "pkg/backup/drill.Run", "pkg/host/journal.List",
 		"pkg/bucket/internal/directory", "pkg/restore/evidence.LeftInLog", "pkg/host/kubeadm.Node", "pkg/run/noderun.OldDirs",
-		"pkg/run/noderestore.machine", "pkg/run/preflight.subject", // the workstation only lists the names of steps and checks
+		"pkg/run/noderestore.machine",     // the workstation only lists the names of steps
 		"pkg/run/nodefix.table",           // the workstation only reads the risks and the guards of actions
 		"pkg/cluster/archivers.NewKeeper", // it runs in a pod on the node
 	}

@@ -16,15 +16,14 @@ func mayReadText() map[string][]string {
 		"etcd, gRPC and TLS only give a text": {
 			"pkg/base/reason.Relayed", "pkg/etcdclient.explain", "pkg/etcdclient.denied", "pkg/etcdclient.disconnected", "pkg/etcdclient.speaksGRPC",
 			"pkg/etcdclient.explainTLS", "pkg/etcdclient.withoutCluster", "pkg/etcdclient.reconfigure", "pkg/etcdclient.txn", "pkg/etcdclient.explainTxn",
-			"pkg/host/service.LastError", "pkg/host/service.fatal",
 		},
 		"Kubernetes and container runtimes only give a text": {
-			"pkg/host/service.LogEnd", "pkg/host/apiserver.TryPod",
+			"pkg/host/apiserver.TryPod",
 			"pkg/host/apiserver.PassWebhook", "pkg/link/pod.reason", "pkg/link/pod.notRun", "pkg/link/pod.trouble", "pkg/kube/undo.dropAddress", "pkg/kube/undo.try",
 			"pkg/kube/undo.explain",
 		},
 		"kubeadm, S3 servers and the YAML parser only give a text": {
-			"pkg/run/noderebuild.failed", "pkg/bucket/internal/s3.explainFor", "pkg/kube/encryption.parseYAML",
+			"pkg/run/noderebuild.failed", "pkg/bucket/internal/s3.explainFor", "pkg/kube/encryption.syntaxError",
 		},
 		"they search for a value, such as a file name, and for no wording": {
 			"pkg/archive.withName", "pkg/backup/archiver.at", "plugins/internal/command.Execute",
