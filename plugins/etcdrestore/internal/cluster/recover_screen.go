@@ -314,8 +314,11 @@ func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 	}
 
 	if salvage := from.Salvage; from.Partial() {
-		wal, _, _ := strings.Cut(salvage.Lost, ": ") // JSON has the offset and the error
-		lost = append(lost, "data that cannot be repaired"+output.Prefixed(", such as ", wal))
+		text := "data that cannot be repaired"
+		if salvage.Lost != "" { // JSON has the entry, the offset and the error
+			text += ", such as the end of the WAL"
+		}
+		lost = append(lost, text)
 		if salvage.Loss != nil {
 			lost = append(lost, describeLoss(salvage.Loss)...)
 		}
