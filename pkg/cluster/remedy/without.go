@@ -44,10 +44,11 @@ func RestoreWithout(plane *topology.ControlPlane) *Without {
 // WithoutUnasked returns what the user would have to give up for a restore, if members that were not asked may be gone.
 // Otherwise it returns nil. Only a survey without these members shows whether a restore would follow.
 func WithoutUnasked(plane *topology.ControlPlane) *Without {
-	if !plane.UnaskedMayBeGone() {
+	unasked := plane.UnaskedMayBeGone()
+	if len(unasked) == 0 {
 		return nil
 	}
-	return &Without{Exclude: stillToExclude(plane), Destroyed: plane.MayContinue()}
+	return &Without{Exclude: append(unasked, stillToExclude(plane)...), Destroyed: plane.MayContinue()}
 }
 
 // stillToExclude returns the nodes that block a restore, and that the user has not excluded.

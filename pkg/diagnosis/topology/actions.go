@@ -138,8 +138,8 @@ func (c *ControlPlane) Removable() (nodes []*Node) {
 	return nodes
 }
 
-// UnaskedMayBeGone reports whether the quorum lacks members that were not asked, and no running member can connect to them.
-func (c *ControlPlane) UnaskedMayBeGone() bool {
+// UnaskedMayBeGone returns the members that the quorum lacks and that were not asked, if no running member can connect to any of them.
+func (c *ControlPlane) UnaskedMayBeGone() []string {
 	unasked := c.unasked()
 	running := c.votersIn(NoLeader, Hanging)
 	mayAnswer := func(n *Node) bool {
@@ -147,7 +147,10 @@ func (c *ControlPlane) UnaskedMayBeGone() bool {
 		return n.State != NotAsked || n.Member == nil || slices.ContainsFunc(running, reaches)
 	}
 	mayServe := c.quorate() || c.elsewhere() != ""
-	return !mayServe && len(unasked) > 0 && len(running) > 0 && !slices.ContainsFunc(unasked, mayAnswer)
+	if mayServe || len(running) == 0 || slices.ContainsFunc(unasked, mayAnswer) {
+		return nil
+	}
+	return names(unasked)
 }
 
 // SideActions returns the actions of the findings. With a quorum they do not depend on the decision, which may be about a
