@@ -60,7 +60,6 @@ func TestVerdict(t *testing.T) {
 		"one that fails to start": {
 			three(on(1, stopped(4, 900))), topology.StateDegraded, "On cp2, etcd is not running",
 			[]topology.Step{
-				{Do: topology.DoOn, Node: "cp2", Arg: "systemctl restart kubelet"},
 				{Do: topology.DoOn, Node: "cp2", Arg: "tail -n 30 /var/log/pods/kube-system_*/etcd/*.log || journalctl -u kubelet -n 50"},
 				{Do: topology.DoStatus},
 			},

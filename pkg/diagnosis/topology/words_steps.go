@@ -1,7 +1,6 @@
 package topology
 
 import (
-	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -36,6 +35,9 @@ func (c *ControlPlane) stepsOf(a decision.Action) []Step {
 	n := c.Node(a.Node)
 	if command := c.commandOf(a, n); command != "" || a.Is(decision.ShowLog) { // only the workstation knows how to read the log of a pod
 		return []Step{{DoOn, a.Node, command}}
+	}
+	if a.Is(decision.StartEtcd) { // the next step shows its log
+		return nil
 	}
 	if automatic(a) {
 		return byRecover()
@@ -106,13 +108,22 @@ func (c *ControlPlane) commandOf(a decision.Action, n *Node) string {
 	case decision.RestartKubelet:
 		return restartKubelet
 	case decision.StartEtcd:
-		return cmp.Or(n.Report.Etcd.Runner().Command(nodesetup.StartNoWait), restartKubelet)
+		return n.Report.startEtcd()
 	case decision.StopEtcd, decision.Unlock:
 		return n.Report.stopEtcd()
 	case decision.MoveAside:
 		return n.Report.moveAside(c.Time)
 	}
 	return ""
+}
+
+// startEtcd returns the command that starts etcd, or "" if none is known to help.
+func (r *Report) startEtcd() string {
+	start := r.Etcd.Runner().Command(nodesetup.StartNoWait)
+	if start == "" && r.whyStopped() == kubeletOverlook {
+		return restartKubelet
+	}
+	return start
 }
 
 // moveAside returns the command that leaves the member without data.

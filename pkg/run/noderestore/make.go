@@ -124,7 +124,6 @@ type Basis struct {
 	Now            time.Time
 
 	ReadElsewhere bool // the user reads the notes on a machine that does not have the snapshot
-
 }
 
 // Decided is a decision with its notes, which describe the chosen defaults and the loss of a partial salvage.
