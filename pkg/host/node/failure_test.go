@@ -35,7 +35,8 @@ func limitedEtcd(t *testing.T) (*inspector, *nodetest.Node) {
 
 func TestFailureOfContainer(t *testing.T) {
 	t.Parallel()
-	later := time.Now().Add(time.Hour)
+	now := time.Now()
+	later := now.Add(time.Hour)
 	killed := cri.Container{Name: "etcd", State: cri.Exited, Reason: "OOMKilled", Finished: later}
 	for name, tc := range map[string]struct {
 		containers []cri.Container
@@ -43,8 +44,8 @@ func TestFailureOfContainer(t *testing.T) {
 		errors     []string
 	}{
 		"killed":                   {[]cri.Container{killed}, true, nil},
-		"killed, and just begun":   {[]cri.Container{{Name: "etcd", State: cri.Running, Started: time.Now()}, killed}, true, nil},
-		"killed long ago":          {[]cri.Container{{Name: "etcd", State: cri.Running, Started: time.Now().Add(-time.Hour)}, killed}, false, nil},
+		"killed, and just begun":   {[]cri.Container{{Name: "etcd", State: cri.Running, Started: now}, killed}, true, nil},
+		"killed long ago":          {[]cri.Container{{Name: "etcd", State: cri.Running, Started: now.Add(-time.Hour)}, killed}, false, nil},
 		"with an older manifest":   {[]cri.Container{{Name: "etcd", State: cri.Exited, Reason: "OOMKilled", Finished: time.Unix(1, 0)}}, false, nil},
 		"the program is missing":   {[]cri.Container{{Name: "etcd", State: cri.Exited, Message: "exec:\nnot found", Finished: later}}, false, []string{"exec: not found"}},
 		"the machine went down":    {[]cri.Container{{Name: "etcd", State: cri.Exited, Reason: "Unknown", Log: "/0.log", Finished: later}}, false, nil},
@@ -54,6 +55,7 @@ func TestFailureOfContainer(t *testing.T) {
 			t.Parallel()
 			l, n := limitedEtcd(t)
 			n.Write(t, "/0.log", `2027-01-04T10:00:00Z stderr F {"level":"warn","msg":"request cluster ID mismatch"}`+"\n")
+			l.facts.Time = now // a parallel case can begin minutes later
 			l.facts.Runtime.Pods = []cri.Pod{{Name: "etcd-cp1", Containers: tc.containers}}
 
 			got := l.failure(t.Context())
