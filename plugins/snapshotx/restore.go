@@ -128,8 +128,8 @@ func (o *RestoreOptions) Run(ctx context.Context) error {
 		return err
 	}
 
+	defer func() { cfg.Input.Close() }() // the next call can open the snapshot
 	cfg, err = o.sameOnAllHosts(ctx, cfg)
-	defer cfg.Input.Close()
 	if err != nil {
 		return err
 	}
