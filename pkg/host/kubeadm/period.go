@@ -18,7 +18,7 @@ func (n Node) Widen(text []byte, ca string) ([]byte, error) {
 	}
 	c := firstCertificate(text)
 	if c == nil {
-		return nil, fmt.Errorf("%w: kubeadm has created no certificate", ErrCertificate)
+		return nil, fmt.Errorf("%w: no certificate was created", ErrCertificate)
 	}
 
 	c.NotBefore = signer.Leaf.NotBefore
