@@ -35,7 +35,13 @@ const (
 func newGzipWriter(out io.Writer) (io.WriteCloser, error) {
 	w := pgzip.NewWriter(out)
 	w.ModTime = time.Unix(0, 0) // no time; pgzip would store the zero value as a date in 2042
-	return w, w.SetConcurrency(gzipBlockSize, min(runtime.GOMAXPROCS(0), maxGzipBlocks))
+	if err := w.SetConcurrency(gzipBlockSize, min(runtime.GOMAXPROCS(0), maxGzipBlocks)); err != nil {
+		return nil, err
+	}
+
+	// Write the header now: after a kill, other commands do not report an empty file.
+	_, err := w.Write(nil)
+	return w, err
 }
 
 // packedFile is a compressed file that is being written.
