@@ -111,7 +111,7 @@ func TestNoRuleIsForgotten(t *testing.T) {
 // exceptions returns the part of the manual that lists where a StatefulSet differs.
 func exceptions(t *testing.T) string {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/dev/statefulsets.md")
+	page, err := os.ReadFile("../../../docs/dev/runs.md")
 	kit.Must(t, err)
 	_, section, _ := strings.Cut(string(page), "## Rules that differ from hosts")
 	return section

@@ -1,5 +1,5 @@
 // Package recorded gives a test of damaged data the same bytes in every run. A seed is not enough for that, because
-// bbolt places its pages in the order of Go's maps, and etcd's IDs depend on the time. See docs/dev/recordings.md.
+// bbolt places its pages in the order of Go's maps, and etcd's IDs depend on the time. See docs/dev/development.md.
 package recorded
 
 import (
