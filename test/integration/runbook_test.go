@@ -39,15 +39,22 @@ func openRunbook(t *testing.T, page string, names map[string]string) *runbook {
 	return r
 }
 
-// openPage reads a page. names must contain a value for each variable that the first block of the page sets.
+// openPage reads a page, or one section if path is "FILE#HEADING". names must contain a value for each variable that the
+// first block sets.
 func openPage(t *testing.T, path string, names map[string]string) *runbook {
 	t.Helper()
-	text, err := os.ReadFile(path)
+	file, heading, hasHeading := strings.Cut(path, "#")
+	content, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
+	text := string(content)
+	if hasHeading {
+		_, text, _ = strings.Cut(text, "\n## "+heading+"\n")
+		text, _, _ = strings.Cut(text, "\n## ")
+	}
 	r := &runbook{t: t, dir: t.TempDir(), bin: t.TempDir()}
-	for _, m := range block.FindAllStringSubmatch(string(text), -1) {
+	for _, m := range block.FindAllStringSubmatch(text, -1) {
 		switch m[1] {
 		case " setup":
 			r.setNames(m[2], names)
