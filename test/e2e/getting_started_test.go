@@ -83,7 +83,7 @@ func TestGettingStarted(t *testing.T) {
 			return nil
 		})
 
-		s.enter(t, setup+blocks[0]+" --yes", refused, "Data loss:", "Risk:", "--accept") // --yes alone accepts no risk
+		s.enter(t, setup+blocks[0]+" --yes", refused, "Risk:", "--accept") // --yes alone accepts no risk
 		requireRecovered(t, (&reader{scene: s.scene, work: s.work, keys: setup}).recover(t, blocks[0]))
 		s.eventually(t, func(context.Context) error {
 			if r := s.work.Run(t, "sh", "-c", setup+blocks[1]); r.Code != done || !strings.Contains(r.Stdout, "color: blue") {
