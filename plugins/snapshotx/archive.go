@@ -30,9 +30,10 @@ func NewCmdArchive(streams Streams, opts *Options, conn *Connection) *cobra.Comm
 		Use:   "archive URL",
 		Short: "Back up a cluster continuously, for point-in-time recovery",
 		Long: `The command writes a continuous backup (the archive) until it is stopped: a
-snapshot, then every change. At most the changes of one --interval can be lost.
-It writes nothing to etcd, and delays no write. If you run it on several hosts,
-one of them writes, and another takes over when that one stops.
+snapshot, then every change. A disaster loses the changes of one --interval, or
+more if the storage or all archivers were down. It writes nothing to etcd, but
+slows its writes if all CPUs are busy. If you run it on several hosts, one of
+them writes, and another takes over when that one stops.
 
 URL is a local or network directory, s3://BUCKET/PREFIX in any S3-compatible
 object storage, or azure://CONTAINER/PREFIX in Azure Blob Storage. Configure
@@ -145,7 +146,7 @@ func (o *ArchiveOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&o.Unencrypted, "unencrypted", false, "archive without a key: everyone with access to the archive can read it")
 	fs.BoolVar(&o.Once, "once", false, "store one snapshot and exit, for cron")
 	fs.BoolVar(&o.Cluster, "cluster", false, "also use the cluster members that are not in --endpoints")
-	fs.StringVar(&o.Continue, "continue", "", "`LINE` (timeline) of another cluster that this cluster replaces")
+	fs.StringVar(&o.Continue, "continue", "", "`TIMELINE` of another cluster that this cluster replaces")
 	fs.StringVar(&o.Metrics, "metrics", "", "serve metrics for Prometheus at `ADDRESS`, such as :9379")
 	o.Heartbeat.AddFlags(fs)
 	o.Archives.Writing.AddFlags(fs)

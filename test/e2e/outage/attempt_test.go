@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// attempt is what the user has tried before recover. docs/dev/outages.md has the sources. The zero value is no attempt.
+// attempt is what the user has tried before recover. docs/dev/outages.md names the trackers. The zero value is no attempt.
 type attempt struct {
 	kind  *attemptKind
 	on    hosts

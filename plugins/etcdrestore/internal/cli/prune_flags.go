@@ -4,9 +4,9 @@ import "github.com/spf13/pflag"
 
 // PruneLong is the help text of prune and node prune.
 const PruneLong = `Finished restores and rejoins keep old data directories, snapshots of them, and
-keys from older versions. recover keeps the files that it replaces, including
-private keys. Without --yes, prune only lists all these files. Removed data
-cannot be restored, and a rollback is no longer possible.
+leftover CA keys. recover keeps the files that it replaces, including private
+keys. Without --yes, prune only lists all these files. Removed data cannot be
+restored, and a rollback is no longer possible.
 
 The data directories in use, and the files that an unfinished restore or rejoin
 needs, are always kept. The old data of the newest restore or rejoin is kept
