@@ -3,6 +3,8 @@ package controlplane
 import (
 	"context"
 	"fmt"
+	"os"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -13,8 +15,11 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/cri"
 )
 
-// Halt stops disabled pods and waits until the kubelet has finished with them, so that they can be started
-// again immediately. When it returns, the runtime has no sandboxes and containers of these pods.
+// Halt stops disabled pods and waits until the kubelet has finished with them, so that it does not start them again. When
+// Halt returns, the runtime has no sandboxes and containers of these pods.
+//
+// If etcd is one of the pods, Halt only waits for the kubelet to finish with etcd. That pod is disabled last, so the kubelet has
+// then seen that the others are disabled. Start waits for their end.
 func (n *Node) Halt(ctx context.Context, pods ...Pod) error {
 	for _, p := range pods {
 		if in, err := n.Where(p); err != nil {
@@ -153,8 +158,13 @@ func (n *Node) stopAndRemove(ctx context.Context, p cri.Pod, grace time.Duration
 // starts again: a kubelet that was just restarted may have read the manifests before they were moved. If
 // the kubelet does not finish in time, release restarts it and stops the pods that it left running.
 func (n *Node) release(ctx context.Context, pods []Pod) error {
+	awaited := pods
+	if at := slices.IndexFunc(pods, func(p Pod) bool { return p.Component == Etcd }); at >= 0 {
+		awaited = pods[at : at+1]
+	}
+
 	released, err := n.waitReleased(ctx, pods, releaseTimeout, func() (bool, error) {
-		held, err := n.held(ctx, pods)
+		held, err := n.held(ctx, awaited)
 		return len(held) > 0, err
 	})
 	if err != nil {
@@ -186,7 +196,7 @@ func (n *Node) waitReleased(ctx context.Context, pods []Pod, timeout time.Durati
 			return false, err
 		}
 		if !held {
-			task.Wait(ctx, workerDelay)
+			task.Wait(ctx, workerDelay-n.quietFor())
 			if err := ctx.Err(); err != nil {
 				return false, err
 			}
@@ -200,4 +210,18 @@ func (n *Node) waitReleased(ctx context.Context, pods []Pod, timeout time.Durati
 			return false, ctx.Err()
 		}
 	}
+}
+
+// quietFor returns for how long no manifest has moved, and the kubelet has created or removed no directory of a pod. It
+// returns 0 if that is not known.
+func (n *Node) quietFor() time.Duration {
+	manifests, err := os.Stat(n.Folder)
+	if err != nil {
+		return 0
+	}
+	pods, err := os.Stat(n.podDirs())
+	if err != nil {
+		return 0
+	}
+	return max(0, min(time.Since(manifests.ModTime()), time.Since(pods.ModTime())))
 }

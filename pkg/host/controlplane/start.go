@@ -17,15 +17,19 @@ var errNoSandbox = errors.New("the kubelet does not create a pod from its manife
 
 // Start enables pods and waits until their containers are running. It does not check that they are ready.
 func (n *Node) Start(ctx context.Context, pods ...Pod) error {
+	for _, p := range pods {
+		if err := n.awaitPredecessor(ctx, p); err != nil {
+			return fmt.Errorf("%s %w: %w", p.Component, ErrNotStarted, errors.Join(err, n.enable(pods)))
+		}
+	}
+
 	before, err := n.folders()
 	if err != nil {
 		return err
 	}
 
-	for _, p := range pods {
-		if err := n.PutIn(p); err != nil {
-			return err
-		}
+	if err := n.enable(pods); err != nil {
+		return err
 	}
 
 	for _, p := range pods {
@@ -34,6 +38,27 @@ func (n *Node) Start(ctx context.Context, pods ...Pod) error {
 		}
 	}
 	return nil
+}
+
+func (n *Node) enable(pods []Pod) error {
+	for _, p := range pods {
+		if err := n.PutIn(p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitPredecessor waits until the kubelet has finished with the earlier pod of a disabled manifest.
+func (n *Node) awaitPredecessor(ctx context.Context, p Pod) error {
+	held, err := n.held(ctx, []Pod{p})
+	if err != nil || len(held) == 0 {
+		return err
+	}
+	if enabled, err := n.locate(p); err != nil || enabled {
+		return err
+	}
+	return n.Halt(ctx, p)
 }
 
 // waitRunning waits until a pod is running. If the kubelet ignores the manifest, waitRunning disables and

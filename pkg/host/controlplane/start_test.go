@@ -202,3 +202,32 @@ func TestStartCancelled(t *testing.T) {
 		})
 	}
 }
+
+// etcd does not wait until the kubelet has finished with the API server. Only the new API server does.
+func TestEachPodAwaitsItsOwnPredecessor(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const lingering = 5 * time.Second
+		m := newMachine(t)
+		m.Lingering = map[string]time.Duration{"kube-apiserver": lingering}
+		m.Boot(t)
+		begun := time.Now()
+		kit.Must(t, m.TakeOut(all()...))
+		kit.Must(t, m.Halt(t.Context(), all()...))
+		kit.Must(t, m.Start(t.Context(), pod(controlplane.Etcd)))
+		if took := time.Since(begun); took > 2*time.Second {
+			t.Errorf("etcd has started after %s", took)
+		}
+
+		time.AfterFunc(lingering-time.Since(begun), func() {
+			if enabled, _ := m.Where(pod("kube-apiserver")); enabled {
+				t.Error("the API server is enabled before the end of its predecessor")
+			}
+		})
+		kit.Must(t, m.Start(t.Context(), pod("kube-apiserver")))
+		if got := m.Happened("restart"); got > 0 {
+			t.Errorf("the kubelet was restarted %d times", got)
+		}
+		m.Well(t)
+	})
+}

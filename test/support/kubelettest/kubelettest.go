@@ -34,16 +34,17 @@ type Kubelet struct {
 	bad       []string // events that must never happen
 
 	// Faults of the kubelet. A restart ends most of them.
-	MissesRemoval    bool            // it does not notice that a manifest is removed
-	Stubborn         bool            // it does not accept a changed manifest for a pod that it has started before
-	Blind            map[string]int  // how often it does not notice a new manifest, by component
-	ReleaseDelay     time.Duration   // from the end of a pod until its directory is removed
-	Again            map[string]int  // how often it starts a container again although the manifest is removed, by component
-	WithoutContainer map[string]bool // components whose sandboxes get no container
-	PodDelay         time.Duration   // from a manifest to its pod, even if the manifest is removed meanwhile
-	coming           map[string]bool // UIDs of pods that wait for PodDelay
-	SandboxDelay     time.Duration   // from the directory of a pod to its sandbox, even if the manifest is removed meanwhile
-	RestartErr       error           // returned by a restart
+	MissesRemoval    bool                     // it does not notice that a manifest is removed
+	Stubborn         bool                     // it does not accept a changed manifest for a pod that it has started before
+	Blind            map[string]int           // how often it does not notice a new manifest, by component
+	ReleaseDelay     time.Duration            // from the end of a pod until its directory is removed
+	Lingering        map[string]time.Duration // adds to ReleaseDelay, by component
+	Again            map[string]int           // how often it starts a container again although the manifest is removed, by component
+	WithoutContainer map[string]bool          // components whose sandboxes get no container
+	PodDelay         time.Duration            // from a manifest to its pod, even if the manifest is removed meanwhile
+	coming           map[string]bool          // UIDs of pods that wait for PodDelay
+	SandboxDelay     time.Duration            // from the directory of a pod to its sandbox, even if the manifest is removed meanwhile
+	RestartErr       error                    // returned by a restart
 
 	// Faults of the runtime.
 	Refusals       map[string]int  // how often it refuses to remove a pod, by component
@@ -217,7 +218,7 @@ func (m *Kubelet) end(uid string, h *held) {
 	if h.gone.IsZero() {
 		h.gone = time.Now()
 	}
-	if time.Since(h.gone) >= m.ReleaseDelay {
+	if time.Since(h.gone) >= m.ReleaseDelay+m.Lingering[h.component] {
 		delete(m.Held, uid)
 		if err := os.RemoveAll(filepath.Join(m.PodDirs, uid)); err != nil {
 			m.bad = append(m.bad, err.Error())
