@@ -43,8 +43,8 @@ func (p *Plan) leaseRelease(ctx context.Context) leaseRelease {
 	case p.knowsAllHosts(plane):
 	case len(p.Decision.Old) == 0 && len(p.clientHosts()) == 0:
 		// No member has data, so a host that has joined after the snapshot would be unknown. Its controllers cannot have
-		// renewed their leases since the survey, because the old cluster has no quorum.
-		r.notBefore = surveyEnd(plane).Add(leaseDuration(plane))
+		// renewed their leases since the outage began, because the old cluster has no quorum.
+		r.notBefore = surveyEnd(plane).Add(leaseDuration(plane) - outageAge(plane))
 	default:
 		return leaseRelease{}
 	}
@@ -53,6 +53,23 @@ func (p *Plan) leaseRelease(ctx context.Context) leaseRelease {
 		return leaseRelease{}
 	}
 	return r
+}
+
+// outageAge returns for how long all nodes had been without the cluster's data when they answered the survey, at least. A node
+// proves that with the age of the empty database that its etcd has created, by its own clock.
+func outageAge(plane *topology.ControlPlane) time.Duration {
+	var ages []time.Duration
+	for _, n := range plane.Nodes {
+		r := n.Report
+		if r == nil || r.Data.Created == nil || !r.StartedEmpty() {
+			return 0
+		}
+		ages = append(ages, r.Time.Sub(*r.Data.Created)-time.Second) // both times are truncated to seconds
+	}
+	if len(ages) == 0 {
+		return 0
+	}
+	return max(0, slices.Min(ages))
 }
 
 // surveyEnd returns a time at which all nodes had answered the survey. It has a reading of the monotonic clock.

@@ -119,6 +119,41 @@ func TestReleaseAwaitsUnknownHosts(t *testing.T) {
 	}
 }
 
+// The time of the leases counts from the beginning of the outage, if each node has an empty database of that age.
+func TestReleaseCountsFromOutage(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		set  func(*topology.Report)
+		want bool
+	}{
+		"all are old":      {func(*topology.Report) {}, true},
+		"one is new":       {func(r *topology.Report) { r.Data.Created = new(r.Time.Add(-2 * time.Second)) }, false},
+		"an unknown age":   {func(r *topology.Report) { r.Data.Created = nil }, false},
+		"one is not empty": {func(r *topology.Report) { r.Data.Revision = 500 }, false},
+	} {
+		s := newScene(t)
+		s.Decision.Old = nil
+		o := s.options(t)
+		synctest.Test(t, func(t *testing.T) {
+			for _, n := range s.plane.Nodes {
+				n.Report.Time = time.Now()
+				n.Report.Data.Revision = 1
+				n.Report.Data.Created = new(time.Now().Add(-20 * time.Second))
+			}
+			tc.set(s.plane.Nodes[1].Report)
+
+			w := newWorld("cp1", "cp2", "cp3")
+			o.Hooks = hookFunc(func(when string) {
+				if got := w.node("cp1").words[string(journal.Release)]; when == "before-stop" && got != tc.want {
+					t.Errorf("%s: released without a wait: %t", name, got)
+				}
+			})
+			_, err := runPlan(t.Context(), s.Plan, w.byName(), o)
+			kit.Must(t, err)
+		})
+	}
+}
+
 // hookFunc is a function that runs for each hook.
 type hookFunc func(when string)
 

@@ -57,6 +57,7 @@ type Data struct {
 	Remains         *Remains `json:"remains,omitempty"` // if the database is damaged, outdated or missing
 
 	Began     *time.Time `json:"began,omitempty"`     // when etcd created the data
+	Created   *time.Time `json:"created,omitempty"`   // when its files were created on this node; absent if the file system does not record that
 	Written   *time.Time `json:"written,omitempty"`   // when etcd last wrote to the database
 	ShortLog  bool       `json:"shortLog,omitempty"`  // pages of the database show writes that the log has lost
 	EmptyTerm uint64     `json:"emptyTerm,omitempty"` // raft term of an etcd that hangs, if its log has no entry of that term
@@ -131,6 +132,7 @@ func dataOf(f *node.Facts) Data {
 		ClusterID:       notation.IDField(cmp.Or(d.Source.ClusterID, f.Live.Status.ClusterID)),
 		Members:         []Member{},
 		Began:           notation.TimeField(d.Began),
+		Created:         notation.TimeField(d.Created),
 		Written:         notation.TimeField(d.Written),
 		FirstSegment:    d.FirstSegment,
 		Forgotten:       d.Source.Forgotten,

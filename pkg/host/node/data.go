@@ -84,6 +84,7 @@ func (d *Data) read(ctx context.Context) {
 		d.DBSize = info.Size()
 	}
 	d.Began = began(d.Dir.Local)
+	d.Created = created(d.Dir.Local)
 	d.Written = written(d.Dir.Local)
 	wal := d.walDir()
 	_, err := os.Stat(filepath.Join(cmp.Or(wal, datadir.WALDir(d.Dir.Local)), datadir.WALName(0, 0)))

@@ -126,3 +126,16 @@ func began(dir string) time.Time {
 	}
 	return info.ModTime()
 }
+
+// created returns the value of Data.Created. Unlike began, it uses no time that a copy can keep.
+func created(dir string) time.Time {
+	member, memberKnown := birthTime(string(datadir.MemberDirOf(dir)))
+	database, databaseKnown := birthTime(datadir.DBPath(dir))
+	if !memberKnown || !databaseKnown {
+		return time.Time{}
+	}
+	if member.After(database) {
+		return member
+	}
+	return database
+}

@@ -135,6 +135,7 @@ type Data struct {
 	DBSize   int64      // of the database file, in bytes
 	Running  bool       // etcd is running and has locked the data
 	Began    time.Time  // when etcd created the content of Dir; zero if there is none
+	Created  time.Time  // when the later one of the directory member and its database was created; zero if that is not known
 	Written  time.Time  // when etcd last wrote to the database; zero if there is none
 
 	FirstSegment bool // the WAL still has the segment with which it has begun
