@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
@@ -119,12 +120,29 @@ func Make(ctx context.Context, facts *node.Facts, host kubeadm.Node, request Req
 	if err == nil {
 		p.Node.FindForeign(facts, p.ID)
 		p.Node.NoteKubelet(ctx, facts)
+		p.leaveControllers(facts)
 	}
 
 	if live := facts.Live.Status; live.Corrupt() || notation.IDField(live.ClusterID) == p.ClusterID { // a rollback must not wait for a member that may have been removed from the cluster
 		p.Node.Served = noderun.Served{}
 	}
 	return p, err
+}
+
+// leaveControllers takes the running controllers out of the plan, so that the run does not restart them. It keeps them if they
+// may have cached other data than the cluster's, or if a rollback would stop their kubelet. A controller that crashes stays in
+// the plan, because a new pod has no back-off.
+func (p *Plan) leaveControllers(facts *node.Facts) {
+	hasLeader := facts.Live.Err == nil && facts.Live.Status.Leader != 0
+	cluster := facts.Data.Source.ClusterID
+	otherCluster := cluster != 0 && notation.IDField(cluster) != p.ClusterID
+	if hasLeader || otherCluster || p.Node.Stopped.Kubelet {
+		return
+	}
+
+	p.Node.Manifests = slices.DeleteFunc(p.Node.Manifests, func(m noderun.Manifest) bool {
+		return slices.Contains(nodesetup.Controllers(), m.Component) && facts.IsRunning(m.Component)
+	})
 }
 
 // checkNode returns ErrNode if the state of the node prevents the rejoin. startsKubelet is true if the run will start the kubelet.
