@@ -22,7 +22,7 @@ type Options struct {
 	Reach time.Duration // how long a node may be silent before the nodes get the signal to continue
 
 	Progress Progress
-	Hooks    Hooks
+	Hooks    Hooks // nil if the user has none
 	// Command returns the command line for a command of this program, such as "resume RUN",
 	// with the flags that are needed to connect to the nodes.
 	Command func(words string) string
@@ -110,7 +110,7 @@ func (d *driver) upload(ctx context.Context, p *Plan, source fleet.UploadSource)
 	defer reading.Wait()
 	reading.Go(func() { d.release = p.leaseRelease(ctx) })
 
-	paths, err := fleet.Distribute(ctx, d.receivers(p), source, fleet.DistributeOptions{
+	paths, err := fleet.Distribute(ctx, p.receivers(), source, fleet.DistributeOptions{
 		Address: p.address, Progress: d.Progress, Warn: d.Progress.Warn,
 	})
 	if err != nil {
@@ -140,11 +140,11 @@ func (d *driver) upload(ctx context.Context, p *Plan, source fleet.UploadSource)
 }
 
 // receivers returns the nodes that need the snapshot.
-func (d *driver) receivers(p *Plan) Nodes {
+func (p *Plan) receivers() Nodes {
 	nodes := Nodes{}
-	for _, name := range d.names {
+	for _, name := range p.Names() {
 		if p.hasEtcd(name) || p.Decision.Downgrade != "" { // the snapshot also shows the old manifests
-			nodes[name] = d.nodes[name]
+			nodes[name] = p.Members[name]
 		}
 	}
 	return nodes

@@ -36,7 +36,8 @@ type Source struct {
 	Node      transport.Node       // set by OpenOnNode
 	Described *nodeapi.Description // set by OpenOnNode
 
-	stored *Plan // was made for this snapshot; may be nil
+	stored   *Plan           // was made for this snapshot; may be nil
+	imported *transport.File // among the uploads of Node; nil before ForUpload
 }
 
 // NewSource returns the source for a local path or NODE:PATH. stored is a plan from a file, or nil.
@@ -202,9 +203,13 @@ func (s *Source) ForUpload(ctx context.Context, urgent bool) (fleet.UploadSource
 }
 
 func (s *Source) upload(ctx context.Context) (transport.File, error) {
+	if s.imported != nil {
+		return *s.imported, nil
+	}
 	if s.OnNode() {
 		file, err := nodeapi.On(s.Node).Import(ctx, nodeapi.ImportRequest{File: s.Described.File, Hashed: s.Loan != nil})
 		if err == nil {
+			s.imported = &file
 			s.Loan.Drop(ctx) // the run has its own copy
 		}
 		return file, err

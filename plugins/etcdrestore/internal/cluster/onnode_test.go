@@ -14,9 +14,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
@@ -24,6 +26,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -268,4 +271,43 @@ func TestDataCrossesOnce(t *testing.T) {
 	kit.Must(t, err)
 	checkBytes(t, p, 500_000)
 	p.CheckClean(t)
+}
+
+// TestUploadDuringQuestion checks that the snapshot reaches the nodes before the answer, and that "no" removes it again.
+func TestUploadDuringQuestion(t *testing.T) {
+	t.Parallel()
+	p := bulkyPlane(t)
+	path := filepath.Join(t.TempDir(), "s.db")
+	kit.Must(t, saveTo(t.Context(), t, p.All(), path, "host1"))
+	file, err := transport.OpenFile(t.Context(), path)
+	kit.Must(t, err)
+	plan, err := planOn(t, p, snapshot.Input{Path: path}, nil)
+	kit.Must(t, err)
+
+	isFile := func(upload string) bool { return filepath.Base(upload) == file.SHA256+".db" }
+	answerLate := func(answer error) error {
+		return plan.SendWhile(t.Context(), fleettest.New(p.All().All...), func() error {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			for _, n := range p.Nodes {
+				for !slices.ContainsFunc(n.Uploads(), isFile) {
+					if !task.Wait(ctx, 10*time.Millisecond) {
+						return fmt.Errorf("%s has only %v", n.Name(), n.Uploads())
+					}
+				}
+			}
+			return answer
+		})
+	}
+
+	if err := answerLate(output.ErrDeclined); !errors.Is(err, output.ErrDeclined) {
+		t.Fatal(err)
+	}
+	p.CheckClean(t)
+
+	kit.Must(t, answerLate(nil))
+	checkBytes(t, p, 4*bulkSize)
+	kit.Must(t, runUntilJobs(t, plan))
+	checkBytes(t, p, 500_000)
+	checkUploaded(t, p, path)
 }

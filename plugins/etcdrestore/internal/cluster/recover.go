@@ -365,8 +365,8 @@ func (r *recovering) confirm(ctx context.Context, s *screen, chosen *remedy.Reme
 }
 
 func (r *recovering) ask(ctx context.Context, s *screen) error {
-	open := slices.DeleteFunc(riskNames(s.Risks), func(name string) bool { return slices.Contains(r.Accept, name) })
-	accepted := r.Yes && len(open) == 0
+	open := r.openRisks(s)
+	accepted := r.accepts(s)
 	preliminary := s.Remedy == remedy.Restore && s.Source == nil
 	if accepted && preliminary { // the screen follows once the data can be read
 		return nil
@@ -385,3 +385,11 @@ func (r *recovering) ask(ctx context.Context, s *screen) error {
 	return output.WithHint(fmt.Errorf("%w: %s", remedy.ErrNotAccepted, strings.Join(open, ", ")),
 		"answer at a terminal, or %s", hint.Again().When(!r.Yes, "yes").List("accept", open))
 }
+
+// openRisks returns the risks of a screen that --accept does not name.
+func (r *recovering) openRisks(s *screen) []string {
+	return slices.DeleteFunc(riskNames(s.Risks), func(name string) bool { return slices.Contains(r.Accept, name) })
+}
+
+// accepts reports whether the flags answer the question of a screen.
+func (r *recovering) accepts(s *screen) bool { return r.Yes && len(r.openRisks(s)) == 0 }

@@ -188,7 +188,7 @@ func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Reme
 
 		s.setPlan(plan.report(), chosen.Plane, r.Hints())
 		if !switched || worse {
-			if err := r.confirm(ctx, s, chosen); err != nil {
+			if err := r.confirmPlan(ctx, s, chosen, plan); err != nil {
 				return err
 			}
 		} else if !s.shown {
@@ -198,6 +198,15 @@ func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Reme
 		search.Uploaded = false
 		return r.own(s, plan.report().plan.ID(), func() (ending, error) { return plan.run(ctx, settings.Defaults(), nil) })
 	})
+}
+
+// confirmPlan is confirm for a restore, whose snapshot travels while the user reads the screen.
+func (r *recovering) confirmPlan(ctx context.Context, s *screen, chosen *remedy.Remedy, plan restoration) error {
+	confirm := func() error { return r.confirm(ctx, s, chosen) }
+	if r.DryRun || r.accepts(s) {
+		return confirm()
+	}
+	return plan.during(ctx, confirm)
 }
 
 // unlock asks the user, and stops the members that lock their data. It returns the remedy for the stopped members.

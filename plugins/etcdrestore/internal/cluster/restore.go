@@ -121,6 +121,13 @@ func (r *plannedRestore) question() string {
 	return "Stop the control plane on " + notation.List(r.Names()) + " and restore?"
 }
 
+func (r *plannedRestore) during(ctx context.Context, ask func() error) error {
+	if !output.CanAsk(r.cluster.Streams) {
+		return ask()
+	}
+	return r.SendWhile(ctx, r.fleet, ask)
+}
+
 func (r *plannedRestore) report() clusterPlanReport {
 	return clusterPlanReport{
 		plan: r.Plan, plane: r.Plane, now: r.Plane.Time, loss: r.loss, losses: r.losses, asked: r.checked, stored: r.Request.Stored != nil, upgraded: r.KeepsUpgrade(),
@@ -162,9 +169,15 @@ func nothingPlanned(ctx context.Context, r restoration, err error) bool {
 	return ctx.Err() != nil || !r.report().asked || errors.Is(err, downgrade.ErrRefused)
 }
 
-// confirmRestore checks the plan, shows it, and asks the user. undoes describes the restore whose old data
-// returns, or is "".
-func confirmRestore(ctx context.Context, o *cli.ClusterOptions, r restoration, yes bool, undoes string) error {
+// consent contains what confirmRestore needs besides the restore.
+type consent struct {
+	yes    bool
+	hooks  bool   // the user has hooks, which must run before the first upload
+	undoes string // describes the restore whose old data returns; "" for other snapshots
+}
+
+// confirmRestore checks the plan, shows it, and asks the user.
+func confirmRestore(ctx context.Context, o *cli.ClusterOptions, r restoration, with consent) error {
 	if err := r.check(ctx, true); err != nil {
 		return err
 	}
@@ -176,9 +189,9 @@ func confirmRestore(ctx context.Context, o *cli.ClusterOptions, r restoration, y
 	output.Publish(o.Streams.ErrOut, report)
 	c := report.confirmation(o.Hints())
 	c.cluster = cli.DescribeCluster(o, report.plane)
-	if undoes != "" {
+	if with.undoes != "" {
 		c.headline = "Restore of the old data on " + notation.List(report.plan.Names()) + ": run " + report.plan.ID()
-		c.action = "roll back to the data from before restore " + undoes
+		c.action = "roll back to the data from before restore " + with.undoes
 		if !report.plan.Decision.Snapshot.Partial {
 			c.loss[0] = "all writes since that restore"
 		}
@@ -191,14 +204,20 @@ func confirmRestore(ctx context.Context, o *cli.ClusterOptions, r restoration, y
 	}
 
 	cli.Show(o.Streams, c)
-	return cli.Confirm(ctx, o.Streams, yes, r.question())
+	ask := func() error { return cli.Confirm(ctx, o.Streams, with.yes, r.question()) }
+	if with.yes || with.hooks {
+		return ask()
+	}
+	return r.during(ctx, ask)
 }
 
 func (r *plannedRestore) run(ctx context.Context, s settings.Settings, hooks []hook) (ending, error) {
 	progress := r.cluster.NewRunProgress(r.ID(), r.Names())
 	defer progress.Close()
 	options := runOptions(r.cluster, progress, s)
-	options.Hooks = &hookRunner{hooks, r.ID(), r.Names(), progress, progress.Hook, progress.Warn}
+	if len(hooks) > 0 {
+		options.Hooks = &hookRunner{hooks, r.ID(), r.Names(), progress, progress.Hook, progress.Warn}
+	}
 	result, err := r.Run(ctx, options)
 	progress.Close()
 	return finish(ctx, r.cluster, r.fleet, result, r.Plan, r.Plane, r.backup, err)

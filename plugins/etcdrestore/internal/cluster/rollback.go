@@ -123,7 +123,7 @@ func (o *RollbackOptions) toOldData(ctx context.Context, run string) error {
 
 	request.Ignore = clusterrestore.OtherChecks(o.IgnorePreflight)
 	use := func(r restoration) error {
-		if err := confirmRestore(ctx, &o.ClusterOptions, r, o.Yes, withAge(history, run)); err != nil {
+		if err := confirmRestore(ctx, &o.ClusterOptions, r, consent{yes: o.Yes, undoes: withAge(history, run)}); err != nil {
 			return err
 		}
 		end, err := r.run(ctx, o.Settings, nil)

@@ -24,7 +24,8 @@ func NewCmdRun(streams cli.Streams, opts *cli.Options) *cobra.Command {
 		Short:       "Restore the whole control plane from a backup",
 		Long: `First, the snapshot is copied to all nodes, and each node prepares a new data
 directory while the old cluster keeps running. A failure or Ctrl-C at this stage
-rolls back all changes.
+rolls back all changes. If the cluster is already down, and there is no --hook,
+its control plane stops during this stage.
 
 Then the nodes continue on their own. They stop the control plane, verify that
 the old etcd is down on every node, start the new etcd, commit, start the API
@@ -140,7 +141,7 @@ func (o *RunOptions) Run(ctx context.Context) error {
 			return errors.Join(o.Print(o.Streams.Out, r.report()), err)
 		}
 
-		if err := confirmRestore(ctx, &o.ClusterOptions, r, o.Yes, ""); err != nil {
+		if err := confirmRestore(ctx, &o.ClusterOptions, r, consent{yes: o.Yes, hooks: len(o.hooks) > 0}); err != nil {
 			return err
 		}
 		end, err := r.run(ctx, o.Settings, o.hooks)

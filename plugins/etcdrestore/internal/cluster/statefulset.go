@@ -46,6 +46,8 @@ func (p plannedSet) question() string {
 	return "Scale " + p.fleet.Set.String() + " to zero and restore?"
 }
 
+func (plannedSet) during(_ context.Context, ask func() error) error { return ask() }
+
 func (p plannedSet) run(ctx context.Context, s settings.Settings, hooks []hook) (ending, error) {
 	announce := func(when string) { p.cluster.Note("hook " + when) }
 	warn := func(err error) { p.cluster.Say("warning: %v", err) }

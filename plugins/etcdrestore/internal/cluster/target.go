@@ -48,6 +48,8 @@ type restoration interface {
 	check(ctx context.Context, compare bool) error
 	report() clusterPlanReport
 	question() string
+	// during calls ask, which shows the question. Meanwhile it may do work that can be undone, and undoes it if ask returns an error.
+	during(ctx context.Context, ask func() error) error
 	// run restores. flags is a struct with settings.
 	run(ctx context.Context, s settings.Settings, hooks []hook) (ending, error)
 }
