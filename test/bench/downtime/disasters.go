@@ -6,9 +6,13 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 )
+
+// outageTime is how long an outage has lasted when its repair begins. No real one is noticed sooner.
+const outageTime = 20 * time.Second
 
 func loseMember(c *cluster) {
 	c.loseData(c.nodes[2])
@@ -30,9 +34,10 @@ func loseAllData(c *cluster) {
 }
 
 // loseData deletes the data of members, and kills them. All other containers keep running. It waits until the kubelets have
-// restarted the members, and these have crashed or serve an empty cluster. A member that hangs instead gets 15 s.
+// restarted the members, and these have crashed or serve an empty cluster, and until the outage has lasted for outageTime.
 func (c *cluster) loseData(nodes ...*lab.Node) {
 	c.leadFirst()
+	noticed := time.After(outageTime)
 	for _, n := range nodes {
 		c.must(os.RemoveAll(n.Disk(c.dataDir(n) + "/member")))
 	}
@@ -43,6 +48,7 @@ func (c *cluster) loseData(nodes ...*lab.Node) {
 			if curl -sf -m 1 http://127.0.0.1:2381/readyz; then break; fi
 			sleep 0.2
 		done`)
+	<-noticed
 }
 
 // leadFirst makes the first member the leader. If a leader loses its data, its successor sends it a copy without any repair.

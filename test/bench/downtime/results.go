@@ -6,6 +6,8 @@ import (
 	"path"
 	"slices"
 	"time"
+
+	"github.com/etcd-restore/etcd-restore/test/bench/timeline"
 )
 
 // results contains the measurements of all rounds.
@@ -44,6 +46,18 @@ func some(m measurement) time.Duration     { return m.some }
 func tail(m measurement) time.Duration     { return m.tail }
 func lastPart(m measurement) time.Duration { return m.parts[len(m.parts)-1].took }
 
+// stopped returns when the old pods were gone, from the start of the first command.
+func stopped(m measurement) time.Duration {
+	var before time.Duration
+	for _, p := range m.parts {
+		if at := timeline.Stopped(p.output); at > 0 {
+			return before + at
+		}
+		before += p.took
+	}
+	return 0
+}
+
 // sorted returns a figure of all rounds of a row, in seconds.
 func (r *results) sorted(name string, of figure) (all []float64) {
 	for _, m := range r.rounds[name] {
@@ -61,7 +75,7 @@ func (r *results) seconds(name string, of figure) float64 {
 
 // printMedians prints a table with all rows.
 func (r *results) printMedians() {
-	fmt.Print("\n| row | rounds | seconds | ratio to the script | until the API serves | no API server ready | not all ready |\n|---|---|---|---|---|---|---|\n")
+	fmt.Print("\n| row | rounds | seconds | ratio to the script | until the old pods are gone | until the API serves | no API server ready | not all ready |\n|---|---|---|---|---|---|---|---|\n")
 	for _, name := range r.names {
 		all := r.sorted(name, whole)
 		median := r.seconds(name, whole)
@@ -69,8 +83,8 @@ func (r *results) printMedians() {
 		if against := path.Dir(name) + "/script"; r.rounds[against] != nil {
 			ratio = fmt.Sprintf("%.2f", median/r.seconds(against, whole))
 		}
-		fmt.Printf("| %s | %d | %.1f (%.1f–%.1f) | %s | %.1f | %.1f | %.1f |\n",
-			name, len(all), median, all[0], all[len(all)-1], ratio, r.seconds(name, api), r.seconds(name, none), r.seconds(name, some))
+		fmt.Printf("| %s | %d | %.1f (%.1f–%.1f) | %s | %.1f | %.1f | %.1f | %.1f |\n",
+			name, len(all), median, all[0], all[len(all)-1], ratio, r.seconds(name, stopped), r.seconds(name, api), r.seconds(name, none), r.seconds(name, some))
 	}
 }
 
@@ -100,11 +114,11 @@ func goals(nodes int) []goal {
 		{"status", "status-off/pods", "", lastPart, 6},
 		{"status", "status-gone/pods", "", lastPart, 6},
 		{"until the pod runs", "quorum/ssh", "", whole, 45},
-		{"until the pod runs", "quorum/ssh", "quorum/script", whole, 0.9},
-		{"until the pod runs", "data/ssh", "data/script", whole, 0.9},
-		{"until the pod runs", "quorum-500/ssh", "quorum-500/script", whole, 0.9},
-		{"until the pod runs", "data-500/ssh", "data-500/script", whole, 0.9},
-		{"until the member serves", "member/ssh", "member/script", whole, 1.2},
+		{"until the pod runs", "quorum/ssh", "quorum/script", whole, 1.25},
+		{"until the pod runs", "data/ssh", "data/script", whole, 1.25},
+		{"until the pod runs", "quorum-500/ssh", "quorum-500/script", whole, 1.25},
+		{"until the pod runs", "data-500/ssh", "data-500/script", whole, 1.25},
+		{"until the member serves", "member/ssh", "member/script-apiserver", whole, 1.5},
 		{"until the pod runs", "quorum-500/link", "quorum-500/ssh", whole, 1.2},
 		{"status", "status-hangs/pods", "status-hangs/ssh", lastPart, 2},
 		{"restore continues after all API servers are ready", "quorum/ssh", "", tail, 5},

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 const withTimes = `set -o pipefail; begun=${EPOCHREALTIME/./}; "$@" 2>&1 | while IFS= read -r line; do
@@ -45,4 +46,16 @@ func Phases(output string) string {
 		ends = append(ends, phase+"@"+match[1])
 	}
 	return strings.Join(ends, " ")
+}
+
+// Stopped returns when the last node had stopped its old pods, in the output of Command for the plugin or for the script. It
+// returns 0 if no node has stopped any.
+func Stopped(output string) (last time.Duration) {
+	for _, match := range stepLine.FindAllStringSubmatch(output, -1) {
+		if step := match[2] + match[3]; step == "stop" || step == "stop/containers" {
+			at, _ := time.ParseDuration(match[1] + "s") // the expression only matches numbers
+			last = max(last, at)
+		}
+	}
+	return last
 }

@@ -1,6 +1,9 @@
 package timeline
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 func TestOutput(t *testing.T) {
 	const output = `  2.810   Downtime:     about 20 s for the Kubernetes API
@@ -16,5 +19,17 @@ func TestOutput(t *testing.T) {
 	}
 	if got := Estimate(output); got != "about 20 s for the Kubernetes API" {
 		t.Errorf("estimate: %s", got)
+	}
+}
+
+func TestStopped(t *testing.T) {
+	for output, want := range map[string]time.Duration{
+		"  1.200 cp1 done stop\n  1.450 cp2 done stop\n  2.000 cp1 done start\n":           1400 * time.Millisecond,
+		"  3.100 cp1  done  stop/containers  1.0s\n  3.900 cp1  done  stop/others  0.8s\n": 3100 * time.Millisecond,
+		"  0.300 HEALTHY\n": 0,
+	} {
+		if got := Stopped(output); got != want {
+			t.Errorf("got %s, want %s for\n%s", got, want, output)
+		}
 	}
 }
