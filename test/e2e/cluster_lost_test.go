@@ -22,6 +22,21 @@ func (f *fleet) testLost(t *testing.T) {
 		f.restore(t, f.work.SSH()...)
 		requireJSON(t, "Check", f.cluster(t, f.overSSH("check", "-o", "json")...))
 	})
+	t.Run("power failure while staging", func(t *testing.T) {
+		f.save(t)
+		f.lose(t)
+		hold := f.node.HoldSSH(t, "intent:stage/data")
+		p := f.start(t, f.overSSH("restore", f.work.Path(fromCP1), "--yes")...)
+		hold.Wait(t)
+		requireEqual(t, "manifests while the data is written", 0, len(f.node.Manifests(t)))
+		f.PowerOff(t, f.Nodes()...)
+		p.Kill()
+		f.PowerOn(t, f.Nodes()...)
+
+		requireCode(t, done, f.cluster(t, f.overSSH("recover", "--yes", "--accept", "other-run,unproven")...))
+		f.everyReady(t)
+		f.requireEverywhere(t, after())
+	})
 	t.Run("from the survivor", func(t *testing.T) {
 		f.save(t)
 		f.lose(t)

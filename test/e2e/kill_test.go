@@ -24,6 +24,27 @@ func TestKilled(t *testing.T) {
 	}, (*scene).try)
 }
 
+// TestKilledStoppingFirst is TestKilled for the order of a cluster that is down. The orders only differ up to the phase stop.
+func TestKilledStoppingFirst(t *testing.T) {
+	shareCases(t, func(t *testing.T, s *scene) (cases []moment) {
+		requireCode(t, done, s.run(t, stoppingFirst()...))
+		lines := s.node.Journal(t, "")
+		first := slices.IndexFunc(lines, func(l lab.Line) bool { return l.Step == "stage/halt" })
+		last := slices.IndexFunc(lines, func(l lab.Line) bool { return l.Step == "stop/containers" })
+		for i, line := range lines[first : last+1] {
+			back := i%2 == 0
+			cases = append(cases, moment{line: line, back: back, stopsFirst: true})
+			if full() {
+				cases = append(cases, moment{line: line, back: !back, stopsFirst: true})
+			}
+		}
+		return sample.InTurn(t, cases)
+	}, (*scene).try)
+}
+
+// stoppingFirst returns a restore with the setting that a workstation sends if the cluster is down.
+func stoppingFirst() []string { return append(restore(), "--settings", `{"StopFirst": true}`) }
+
 // shareCases tries many cases, each of which restores a node. find restores a cluster once, and returns the cases. With
 // E2E_FULL=1, three clusters do that in parallel, and each tries a third of its cases.
 func shareCases[C fmt.Stringer](t *testing.T, find func(*testing.T, *scene) []C, try func(*scene, *testing.T, C)) {
@@ -62,8 +83,9 @@ func (s *scene) try(t *testing.T, m moment) {
 
 // moment is a line at which the plugin is killed, and what happens next.
 type moment struct {
-	line lab.Line
-	back bool // roll back instead of resuming
+	line       lab.Line
+	back       bool // roll back instead of resuming
+	stopsFirst bool // the restore has the order for a cluster that is down
 }
 
 func (m moment) String() string {
@@ -82,13 +104,13 @@ func moments(lines []lab.Line) []moment {
 		committed = committed || line.Event == "committed"
 		switch {
 		case full() && committed: // the refused rollback is followed by resume
-			all = append(all, moment{line, true})
+			all = append(all, moment{line: line, back: true})
 		case full():
-			all = append(all, moment{line, false}, moment{line, true})
+			all = append(all, moment{line: line}, moment{line: line, back: true})
 		case line.Step != "" && !phases[line.Phase()] && line.Phase() != "stage" && line.Phase() != "verify":
 			// This line announces a step, so it is unknown whether the step was done.
 			phases[line.Phase()] = true
-			all = append(all, moment{line, len(phases)%2 == 1})
+			all = append(all, moment{line: line, back: len(phases)%2 == 1})
 		}
 	}
 	return all
@@ -98,7 +120,11 @@ func moments(lines []lab.Line) []moment {
 func (s *scene) kill(t *testing.T, m moment) {
 	t.Helper()
 	runs := s.node.Runs(t)
-	r, reached := s.node.RunUntil(t, strconv.Itoa(m.line.Seq), node(restore()...)...)
+	command := restore()
+	if m.stopsFirst {
+		command = stoppingFirst()
+	}
+	r, reached := s.node.RunUntil(t, strconv.Itoa(m.line.Seq), node(command...)...)
 	if !reached {
 		t.Fatalf("the restore was not killed, but ended with %d\n%s%s", r.Code, r.Stdout, r.Stderr)
 	}

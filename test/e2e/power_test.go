@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
@@ -11,10 +12,14 @@ import (
 // After a power failure in the middle of a phase, resume completes the restore.
 func TestPowerLoss(t *testing.T) {
 	s := setUp(t, lab.Options{})
-	for _, line := range []string{"done:stop/", "done:cutover/", "intent:start/", "done:start/"} {
+	for _, line := range []string{"intent:stage/halt", "done:stage/halt", "done:stop/", "done:cutover/", "intent:start/", "done:start/"} {
+		command := restore()
+		if strings.HasSuffix(line, "stage/halt") {
+			command = stoppingFirst()
+		}
 		ok := t.Run(line, func(t *testing.T) {
 			s.save(t)
-			s.node.PowerOffAt(t, line, node(restore()...)...)
+			s.node.PowerOffAt(t, line, node(command...)...)
 			s.node.PowerOn(t)
 			s.resume(t)
 		})

@@ -5,7 +5,7 @@
 //
 //	upload   the snapshot and the plan are copied to all nodes
 //	stage    a detached process is started on each node. It writes the new data directory,
-//	         then waits. Nothing has been stopped yet
+//	         then waits. Nothing has been stopped yet, unless the cluster is down anyway
 //	go       all nodes get the signal to continue. Until then, any failure undoes everything
 //	follow   the nodes do the rest by themselves, and wait for each other where necessary. The
 //	         workstation only watches, and may disconnect

@@ -22,8 +22,8 @@ import (
 )
 
 // Run carries out a plan that Check has completed. Until the nodes get the signal to continue, a
-// failure or the end of ctx undoes everything, and the error is ErrNothingStopped. After that, the
-// end of ctx only ends the watching, with ErrLeft.
+// failure or the end of ctx undoes everything. The error is then ErrNothingStopped, or workflow.ErrRolledBack if the cluster
+// was down and has been stopped early. After the signal, the end of ctx only ends the watching, with ErrLeft.
 func (p *Plan) Run(ctx context.Context, o Options) (*Result, error) {
 	if err := p.checkReached(); err != nil {
 		return nil, err
@@ -34,6 +34,7 @@ func (p *Plan) Run(ctx context.Context, o Options) (*Result, error) {
 	}
 
 	o.Urgent = p.Urgent
+	o.StopFirst = o.Hooks == nil && p.stopsFirst() // a hook relies on the order of the phases
 	d := newDriver(p.ID(), p.Members, p.Names(), o)
 	d.downgrade = p.Decision.Downgrade
 	d.excluded = p.Excluded
@@ -47,6 +48,22 @@ func (p *Plan) Run(ctx context.Context, o Options) (*Result, error) {
 		return d.rollBack(ctx, err)
 	}
 	return d.watch(ctx)
+}
+
+// stopsFirst reports whether the nodes stop their control planes while they write the new data. That is only done if it takes
+// nothing from any client, and if the nodes can still get the signal to continue.
+func (p *Plan) stopsFirst() bool {
+	if !p.Urgent || p.Decision.Replaces() {
+		return false
+	}
+	for _, name := range p.Names() {
+		report := p.Request.Nodes[name]
+		servesData := report.Health.Serves && !report.StartedEmpty()
+		if servesData || report.CheckStop() != nil || !p.hasEtcd(name) || needsServer(p.Members[name]) {
+			return false
+		}
+	}
+	return true
 }
 
 // prepare does everything that is possible while the cluster serves.

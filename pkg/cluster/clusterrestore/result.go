@@ -58,9 +58,14 @@ func (d *driver) judge(cause error) (*Result, error) {
 		if r.Stopped.IsZero() {
 			return r, hint.New(fmt.Errorf("%w: %w", ErrNothingStopped, why), "%s", d.retry(why))
 		}
-		return r, hint.New(fmt.Errorf("%w on all nodes: %w", workflow.ErrRolledBack, why), "the old control plane is restored: %s", d.retry(why))
+		return r, d.rolledBack(why)
 	}
 	return r, hint.New(fmt.Errorf("%w: run %s: %s: %w", workflow.ErrStuck, d.run, r.words(), why), "%s", d.nextStep(r))
+}
+
+// rolledBack returns the error for a run that has stopped control planes, and has started them again.
+func (d *driver) rolledBack(why error) error {
+	return hint.New(fmt.Errorf("%w on all nodes: %w", workflow.ErrRolledBack, why), "the old control plane is restored: %s", d.retry(why))
 }
 
 // retry returns the advice after a run was undone. The command of the user only helps if it has begun the run.

@@ -97,11 +97,20 @@ func (d *driver) tellGo(ctx context.Context) error {
 	return nil
 }
 
-// giveUp undoes a restore that has stopped nothing yet.
+// giveUp undoes a restore before the signal to continue.
 func (d *driver) giveUp(ctx context.Context, cause error) (*Result, error) {
-	left := d.abort(ctx, 2*nodeapi.Timeout)
+	limit := 2 * nodeapi.Timeout
+	if d.StopFirst {
+		limit = rollbackTimeout
+	}
+	left := d.abort(ctx, limit)
+
 	err := fmt.Errorf("%w: %w", ErrNothingStopped, cause)
 	switch {
+	case d.StopFirst && len(left) > 0: // these nodes may have stopped their control planes
+		return d.judge(cause)
+	case !d.result().Stopped.IsZero():
+		return d.result(), d.rolledBack(cause)
 	case len(left) > 0 && d.NoRollback:
 		err = hint.New(err, "--no-rollback leaves %s unchanged; to roll back anyway: %s", strings.Join(left, " and "), d.spell(hint.Plugin("rollback", d.run)))
 	case len(left) > 0:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
 )
 
@@ -150,8 +151,11 @@ func (d *driver) othersEnded(name string) bool {
 	return ended
 }
 
-func (d *driver) throughServer(name string) bool {
-	_, is := d.nodes[name].(interface{ ThroughServer() })
+func (d *driver) throughServer(name string) bool { return needsServer(d.nodes[name]) }
+
+// needsServer reports whether a node is reached through an API server.
+func needsServer(n transport.Node) bool {
+	_, is := n.(interface{ ThroughServer() })
 	return is
 }
 

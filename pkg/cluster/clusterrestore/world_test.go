@@ -145,6 +145,9 @@ func (n *node) work(ctx context.Context, back bool) {
 		if n.has(step, journal.Done) || n.isWithout(step) {
 			continue
 		}
+		if step == "stage/data" && n.stopsFirst() {
+			n.write(journal.Record{Event: journal.Intent, Step: noderestore.StepHalt})
+		}
 		n.write(journal.Record{Event: journal.Intent, Step: step})
 		err := n.do(ctx, step)
 		switch {
@@ -176,6 +179,13 @@ func (n *node) work(ctx context.Context, back bool) {
 		}
 	}
 	n.write(journal.Record{Event: journal.Finished, Outcome: journal.RolledBack})
+}
+
+// stopsFirst reports whether the node's first job has the setting StopFirst.
+func (n *node) stopsFirst() bool {
+	n.w.mu.Lock()
+	defer n.w.mu.Unlock()
+	return len(n.jobs) > 0 && strings.Contains(strings.Join(n.jobs[0].Args, " "), `"StopFirst":true`)
 }
 
 // isWithout reports whether the node has no etcd or no API server for which it would need the step.

@@ -101,7 +101,7 @@ func (c *ControlPlane) unfinished() *decision.Decision {
 	case p.staging: // resume would cancel it, too, because no process makes the other nodes wait
 		a.Goal = decision.ToRollBack
 		a.Add(decision.Rollback, "", id)
-		a.Say(p.sentence(), "No etcd was stopped yet: cancel it, and run it again.")
+		a.Say(p.sentence(), "No data was replaced yet: cancel it, and run it again.")
 	default:
 		a.Goal = decision.ToResume
 		a.Add(decision.Resume, "", id)

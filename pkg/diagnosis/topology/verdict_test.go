@@ -198,7 +198,7 @@ func TestVerdict(t *testing.T) {
 			three(func(input *topology.Input) {
 				input.Answers[0].Runs = []topology.Run{{Name: "20261126T115500Z-1", Decision: "D", State: "unfinished", Step: "stage/data"}}
 				input.Answers[1].Runs = []topology.Run{{Name: "20261126T115500Z-2", Decision: "D", State: "unfinished", Step: "stage/go"}}
-			}), topology.StateUnfinished, "No etcd was stopped yet", []topology.Step{{Do: topology.DoRollback, Arg: "D"}},
+			}), topology.StateUnfinished, "No data was replaced yet", []topology.Step{{Do: topology.DoRollback, Arg: "D"}},
 		},
 		"damaged": {
 			three(func(input *topology.Input) {

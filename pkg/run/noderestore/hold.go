@@ -28,8 +28,8 @@ var (
 // signalInterval is the interval at which a run checks for signals.
 const signalInterval = 100 * time.Millisecond
 
-// awaitGo waits for journal.Go, which is sent when all nodes have staged. No component has been stopped
-// yet. The time limit begins when the step first began, even if the process was restarted since then.
+// awaitGo waits for journal.Go, which is sent when all nodes have staged. The time limit begins when the step first
+// began, even if the process was restarted since then.
 func (m *machine) awaitGo(ctx context.Context) error {
 	hold := time.Duration(m.plan.HoldSeconds) * time.Second
 	end := m.firstBegun(StepGo).Add(hold)

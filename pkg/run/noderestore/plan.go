@@ -47,6 +47,9 @@ type Plan struct {
 	// wait.
 	HoldSeconds int64 `json:"holdSeconds,omitempty"`
 
+	// StopFirst is true if the cluster is down. The control plane then stops while the new data is written.
+	StopFirst bool `json:"stopFirst,omitempty"`
+
 	// Checks contains the results of the checks when the plan was made. A run repeats the checks.
 	Checks *preflight.Report `json:"preflight,omitempty"`
 

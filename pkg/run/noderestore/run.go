@@ -71,7 +71,7 @@ func (m *machine) phases() []workflow.Phase {
 
 	stage := m.stagePhase()
 	stop := workflow.Phase{Name: "stop", Steps: []workflow.Step{
-		{Name: "manifests", Do: m.takeOut, Undo: m.serveAgain},
+		m.disabling(),
 		{Name: "containers", Do: m.halt},
 		{Name: "prove", Do: m.prove},
 		{Name: "others", Do: m.meet, MayUndo: m.abortMeeting},
@@ -86,11 +86,22 @@ func (m *machine) phases() []workflow.Phase {
 	return append([]workflow.Phase{m.abortable(stage), m.abortable(stop), m.abortable(cutover), m.abortable(start)}, m.checks()...)
 }
 
-// stagePhase returns the steps while the old cluster still runs.
+// disabling returns the first step of the phase stop.
+func (m *machine) disabling() workflow.Step {
+	if m.plan.StopFirst { // another program may have enabled a component since StepHalt, whose Undo starts them all
+		return workflow.Step{Name: "manifests", Do: m.Disable}
+	}
+	return workflow.Step{Name: "manifests", Do: m.takeOut, Undo: m.serveAgain}
+}
+
+// stagePhase returns the steps before the signal to continue. The old cluster keeps running, unless the plan has StopFirst.
 func (m *machine) stagePhase() workflow.Phase {
 	steps := []workflow.Step{{Name: "keep-manifests", Do: m.Keep}}
 	if len(m.Part.Replacements) > 0 {
 		steps = append(steps, workflow.Step{Name: "replacements", Do: m.stageReplacements, Undo: m.RemoveReplacements})
+	}
+	if m.plan.StopFirst && m.runsEtcd() {
+		steps = append(steps, workflow.Step{Name: "halt", Do: m.beginHalt, Undo: m.serveAgain})
 	}
 	if m.runsEtcd() {
 		steps = append(steps, workflow.Step{Name: "data", Do: m.stage, Done: m.staged, Undo: m.unstage})
@@ -134,20 +145,21 @@ func (m *machine) barrier() []workflow.Step {
 	return []workflow.Step{{Name: "barrier", Do: m.PutBarriers}}
 }
 
-// These steps show other programs how far a node is. A rejoin has steps with the same names.
+// These steps show other programs how far a node is. A rejoin has the last two, too.
 const (
-	StepGo        = "stage/go"       // the node has staged and waits for journal.Go
-	StepManifests = "stop/manifests" // the control plane is being stopped; when this is undone, it is running again
-	StepReady     = "verify/ready"   // the API server is ready again
+	StepHalt      = noderun.StepHalt      // the control plane is being stopped early; when this is undone, it is running again
+	StepGo        = "stage/go"            // the node has staged and waits for journal.Go
+	StepManifests = noderun.StepManifests // the control plane is being stopped; when this is undone, it is running again
+	StepReady     = "verify/ready"        // the API server is ready again
 )
 
 // Steps returns the names of all steps of a restore, as recorded in the journal. A run has only one of the
-// two cutover steps, and only a run that exchanges manifests has stage/replacements.
+// two cutover steps. Only a run that exchanges manifests has stage/replacements, and only one with StopFirst has stage/halt.
 func Steps() []string {
 	steps := func(mode noderun.Mode) []string {
 		etcd := []noderun.Manifest{{Component: controlplane.Etcd, File: "etcd.yaml"}}
 		part := &noderun.Part{Mode: mode, Manifests: etcd, Replacements: []noderun.Replacement{{Component: controlplane.Etcd}}}
-		m := &machine{plan: &Plan{HoldSeconds: 1}, Machine: &noderun.Machine{Server: "the node's own", Part: part}}
+		m := &machine{plan: &Plan{HoldSeconds: 1, StopFirst: true}, Machine: &noderun.Machine{Server: "the node's own", Part: part}}
 		return workflow.Names(m.phases())
 	}
 	all := steps(noderun.ModeManifest)
@@ -165,12 +177,13 @@ type Downtime struct{ Stopped, Ready time.Time }
 
 // Take applies the next event of the journal.
 func (d *Downtime) Take(step string, event journal.Event, at time.Time) {
+	disables := step == StepHalt || step == StepManifests
 	switch {
-	case (step == StepManifests || step == "stop/pods") && event == journal.Intent && d.Stopped.IsZero():
+	case (disables || step == "stop/pods") && event == journal.Intent && d.Stopped.IsZero():
 		d.Stopped = at
 	case step == StepReady && event == journal.Done:
 		d.Ready = at
-	case step == StepManifests && event == journal.Undone: // a rollback
+	case disables && event == journal.Undone: // a rollback
 		d.Ready = at
 	}
 }

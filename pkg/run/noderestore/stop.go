@@ -19,6 +19,16 @@ func (m *machine) takeOut(ctx context.Context) error {
 	return m.TakeOut(ctx)
 }
 
+// beginHalt disables the control plane, and does not wait for its end. The kubelet stops the pods while the next step writes
+// the new data.
+func (m *machine) beginHalt(ctx context.Context) error {
+	if err := m.takeOut(ctx); err != nil {
+		return err
+	}
+	m.KillStrandedAPIServer(ctx)
+	return nil
+}
+
 // halt stops the pods and waits until they have stopped.
 func (m *machine) halt(ctx context.Context) error {
 	go m.preload(ctx)

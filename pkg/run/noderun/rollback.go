@@ -19,7 +19,9 @@ import (
 // skips it. A rebuild has no Part, because it stops no control plane.
 func (m *Machine) checkRollback(ctx context.Context) error {
 	state := m.Run.State()
-	if _, stopping := state.Step("stop/manifests"); stopping || m.Part == nil {
+	_, halting := state.Step(StepHalt)
+	_, stopping := state.Step(StepManifests)
+	if halting || stopping || m.Part == nil {
 		return nil
 	}
 

@@ -14,12 +14,22 @@ import (
 // Keep copies the manifests into the run. It returns ErrChanged if a component differs from the plan.
 func (m *Machine) Keep(ctx context.Context) error { return m.All().Each(ctx, Component.Keep) }
 
-// TakeOut disables all components, so that no API server serves the old data any longer. Then it checks that
-// they are still as in the plan. It checks that last because other programs can change files in the
-// kubelet's directory.
+// A run begins to stop the control plane with the first of these steps that it has.
+const (
+	StepHalt      = "stage/halt"
+	StepManifests = "stop/manifests"
+)
+
+// TakeOut is Disable for a control plane that may still run.
 func (m *Machine) TakeOut(ctx context.Context) error {
 	m.stranded = m.isStranded(ctx) // first, because the kubelet stops a disabled etcd immediately
+	return m.Disable(ctx)
+}
 
+// Disable disables all components, so that no API server serves the old data any longer. Then it checks that
+// they are still as in the plan. It checks that last because other programs can change files in the
+// kubelet's directory.
+func (m *Machine) Disable(ctx context.Context) error {
 	if err := m.All().Each(ctx, Component.Disable); err != nil {
 		return err
 	}

@@ -31,7 +31,7 @@ func TestBrief(t *testing.T) {
 		c.Node(nodeapi.RunStatus{Node: "cp2", Phase: "stop", Step: "containers", Event: "undone", GoingBack: true})
 		c.Node(nodeapi.RunStatus{Node: "cp2", Outcome: "rolled back"})
 		c.Close()
-		want := `stage: preparing new data, nothing is stopped
+		want := `stage: preparing new data next to the old data
 stop: stopping the old etcd
 cp2          failed    start/etcd                      it hangs
 back: rolling back

@@ -169,7 +169,7 @@ func (c *RunProgress) Phase(name string) {
 func phaseWords(phase string) string {
 	return map[string]string{
 		"upload":  "copying snapshot and plan to all nodes",
-		"stage":   "preparing new data, nothing is stopped",
+		"stage":   "preparing new data next to the old data",
 		"go":      "starting the restore on all nodes",
 		"restore": "Ctrl-C stops watching, not the restore",
 		"back":    "starting the rollback on all nodes",

@@ -121,6 +121,7 @@ func (o *NodeRunOptions) Run(ctx context.Context) error {
 	}
 
 	plan.HoldSeconds = int64((o.Settings.Hold + time.Second - 1) / time.Second)
+	plan.StopFirst = o.Settings.StopFirst
 	cli.Show(o.Streams, planReport{plan, report, facts.Time})
 	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Stop the control plane of this node and restore?"); err != nil {
 		return err
