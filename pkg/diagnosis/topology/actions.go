@@ -10,6 +10,12 @@ import (
 
 // This file has the facts on which recover bases its own actions.
 
+// IsManaged reports whether a distribution, such as RKE2, runs the node's etcd.
+func (r *Report) IsManaged() bool {
+	_, managed := r.distribution()
+	return managed
+}
+
 // CheckStart returns why the node's etcd must not be started or restarted without the user, or nil. An etcd without its data
 // begins an empty cluster or votes without its writes, and each start can overwrite what a repair needs.
 func (r *Report) CheckStart() error {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/host/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
@@ -38,5 +39,17 @@ func TestKubeletStartsNoEmptyEvents(t *testing.T) {
 	report.Events.HasData = true
 	if err := report.CheckEventsStart(); err != nil {
 		t.Error(err)
+	}
+}
+
+// A distribution has its own kubelet, certificates and members, so no action may touch its nodes.
+func TestNoActionOnDistributions(t *testing.T) {
+	t.Parallel()
+	report := topologytest.Situation(t, 3, "cp3 stopped, cp3 no kubelet").Answers[2].Report
+	report.Layout = &layout.Layout{Name: "RKE2"}
+	for kind := range table() {
+		if err := Check(report, decision.Action{Kind: kind}); err == nil || !strings.Contains(err.Error(), "RKE2 manages") {
+			t.Errorf("%s: %v", kind, err)
+		}
 	}
 }

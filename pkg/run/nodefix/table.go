@@ -86,6 +86,8 @@ func Check(r *topology.Report, a decision.Action) error {
 		return fmt.Errorf("%q is not an action", a.Kind)
 	case !r.Root:
 		return errors.New("it needs root privileges")
+	case r.IsManaged():
+		return fmt.Errorf("%s manages this node", r.Layout.Name)
 	case a.Is(decision.StopEtcd):
 		return r.CheckStop()
 	case a.Is(decision.StartUnit):
