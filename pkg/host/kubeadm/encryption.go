@@ -7,7 +7,7 @@ import (
 
 // APIServerManifest reads the manifest of the node's API server.
 func (n Node) APIServerManifest() (*staticpod.Manifest, error) {
-	folder, err := staticpod.Read(n.ManifestFolder())
+	folder, err := n.ReadManifests(n.ManifestFolder())
 	if err != nil {
 		return nil, err
 	}

@@ -10,11 +10,15 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 )
 
 // Node is the file system of a control-plane node.
 type Node struct {
 	Root string // where its root directory is mounted; "": the node is this machine
+
+	// Parsed contains the manifests that were parsed before. nil: Read creates it.
+	Parsed *staticpod.Cache
 
 	read *reading // nil unless Read has returned this Node
 }
@@ -37,6 +41,14 @@ func (n Node) Resolve(path string) string {
 
 // ManifestFolder returns the directory from which the kubelet runs static pods.
 func (n Node) ManifestFolder() string { return n.Path(n.Setup().Manifests) }
+
+// ReadManifests reads the current manifests in a directory, at a path that Path or Resolve has returned.
+func (n Node) ReadManifests(dir string) (*staticpod.Folder, error) {
+	if n.Parsed == nil {
+		return staticpod.Read(dir)
+	}
+	return n.Parsed.Read(dir)
+}
 
 // PKI returns the path of a file in kubeadm's directory for certificates.
 func (n Node) PKI(name string) string { return n.Path(n.Setup().PKI(name)) }

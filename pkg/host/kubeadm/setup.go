@@ -32,6 +32,10 @@ func (n Node) Read() Node {
 		return n
 	}
 
+	if n.Parsed == nil {
+		n.Parsed = new(staticpod.Cache)
+	}
+
 	s := nodesetup.Default()
 	r := &reading{setup: s}
 
@@ -100,7 +104,7 @@ func (n Node) controlPlane(manifests string) controlPlane {
 
 	all := &staticpod.Folder{}
 	for _, dir := range dirs {
-		folder, err := staticpod.Read(dir)
+		folder, err := n.ReadManifests(dir)
 		if err != nil {
 			continue
 		}

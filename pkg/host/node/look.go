@@ -273,7 +273,7 @@ func (l *inspector) runs() Runs {
 // manifests reads the kubelet's manifest directory.
 func (l *inspector) manifests() Manifests {
 	m := Manifests{Path: l.node.ManifestFolder()}
-	if m.Folder, m.Err = staticpod.Read(m.Path); m.Err == nil {
+	if m.Folder, m.Err = l.node.ReadManifests(m.Path); m.Err == nil {
 		m.Findings = m.Folder.Findings()
 	}
 	return m

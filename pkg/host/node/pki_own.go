@@ -50,7 +50,7 @@ func ReadPKI(ctx context.Context, root kubeadm.Node) (files []byte, digest strin
 // linkedManifests reads the kubelet's manifest directory, also through an absolute symbolic link of the node.
 func linkedManifests(n kubeadm.Node) Manifests {
 	m := Manifests{Path: n.ManifestFolder()}
-	if m.Folder, m.Err = staticpod.Read(n.Resolve(n.Setup().Manifests)); m.Err != nil {
+	if m.Folder, m.Err = n.ReadManifests(n.Resolve(n.Setup().Manifests)); m.Err != nil {
 		return m
 	}
 	for i, file := range m.Folder.Files {

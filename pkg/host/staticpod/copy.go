@@ -15,7 +15,7 @@ import (
 func ReadCopy(path string, uid int) File {
 	f := File{Name: filepath.Base(path), Path: path}
 	var info fs.FileInfo
-	if f.Manifest, info, f.Err = readWithInfo(path); f.Err != nil {
+	if f.Manifest, info, f.Err = new(Cache).readFile(path); f.Err != nil {
 		return f
 	}
 

@@ -35,7 +35,10 @@ type File struct {
 
 // Read reads the directory of manifests. It only fails if the directory itself cannot be read. Errors of its files
 // are in File.Err.
-func Read(dir string) (*Folder, error) {
+func Read(dir string) (*Folder, error) { return new(Cache).Read(dir) }
+
+// Read is like the function Read, but only parses the files that are new to c, or have changed.
+func (c *Cache) Read(dir string) (*Folder, error) {
 	entries, err := os.ReadDir(dir) // sorted
 	if err != nil {
 		return nil, fmt.Errorf("read the directory of manifests: %w", err)
@@ -51,21 +54,15 @@ func Read(dir string) (*Folder, error) {
 		if info, err := os.Stat(file.Path); err == nil {
 			file.Changed = changed(info)
 		}
-		file.Manifest, file.Err = readFile(file.Path)
+		file.Manifest, _, file.Err = c.readFile(file.Path)
 		f.Files = append(f.Files, file)
 	}
 	return f, nil
 }
 
-// readFile reads a manifest. Like the kubelet, it follows a link. It opens the file without blocking, because a
-// named pipe would never answer.
-func readFile(name string) (*Manifest, error) {
-	m, _, err := readWithInfo(name)
-	return m, err
-}
-
-// readWithInfo is like readFile, and also describes the file that it has read.
-func readWithInfo(name string) (*Manifest, fs.FileInfo, error) {
+// readFile reads a manifest, and describes its file. Like the kubelet, it follows a link. It opens the file without
+// blocking, because a named pipe would never answer.
+func (c *Cache) readFile(name string) (*Manifest, fs.FileInfo, error) {
 	file, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, nil, err
@@ -87,7 +84,7 @@ func readWithInfo(name string) (*Manifest, fs.FileInfo, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	m, err := Parse(text)
+	m, err := c.parse(name, text)
 	return m, info, err
 }
 

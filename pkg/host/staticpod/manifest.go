@@ -64,12 +64,17 @@ func Parse(text []byte) (*Manifest, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrManifest, err)
 	}
+	return manifestOf(doc)
+}
+
+// manifestOf returns the pod in a document.
+func manifestOf(doc *Document) (*Manifest, error) {
 	r := reader{}
 	pod := r.pod(doc.Root())
 	if r.err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrManifest, r.err)
 	}
-	return &Manifest{Pod: pod, text: bytes.Clone(text), doc: doc}, nil
+	return &Manifest{Pod: pod, text: doc.text, doc: doc}, nil
 }
 
 // Bytes returns the text of the manifest.

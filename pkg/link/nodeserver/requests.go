@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
@@ -67,6 +68,7 @@ func (s Server) handlers() map[string]handler {
 
 // Accept returns the work for the request with a name. Its input is JSON, or empty for the zero value.
 func (s Server) Accept(name string, input []byte) (Work, error) {
+	s.parsed = new(staticpod.Cache)
 	handle := s.handlers()[name]
 	if handle == nil {
 		return nil, invalid("%q is not the name of a request", name)

@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
+	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 	"github.com/etcd-restore/etcd-restore/pkg/link/agent"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 )
@@ -26,10 +27,12 @@ type Server struct {
 	Member   *node.PodMember // nil outside a work pod
 
 	Seen func(*node.Facts) // is called with each result of Look and Diagnose; may be nil
+
+	parsed *staticpod.Cache // the manifests that the current request has parsed; nil outside a request
 }
 
 // Node returns the files of the node.
-func (s Server) Node() kubeadm.Node { return kubeadm.Node{Root: s.RootFS} }
+func (s Server) Node() kubeadm.Node { return kubeadm.Node{Root: s.RootFS, Parsed: s.parsed} }
 
 func (s Server) config() node.Config {
 	return node.Config{Root: s.Node(), Runs: s.StateDir, Member: s.Member}
