@@ -71,7 +71,7 @@ func (f *File) Get(b Bucket, key []byte) (value []byte, found bool, err error) {
 	defer copier.release()
 
 	err = f.Guard(func() error {
-		p, err := f.leafOf(b, copier.read, func(p page) (element, error) { return p.childFor(key) })
+		p, err := f.leafOf(b, copier.page, func(p page) (element, error) { return p.childFor(key) })
 		if err != nil {
 			return err
 		}
@@ -95,7 +95,7 @@ func (f *File) Get(b Bucket, key []byte) (value []byte, found bool, err error) {
 // Last returns the last key of b and its value. Both are nil if b is empty.
 func (f *File) Last(b Bucket) (key, value []byte, err error) {
 	err = f.Guard(func() error {
-		p, err := f.leafOf(b, f.m.bytes, func(p page) (element, error) { return p.branch(p.count - 1) })
+		p, err := f.leafOf(b, f.page, func(p page) (element, error) { return p.branch(p.count - 1) })
 		if err != nil {
 			return err
 		}
@@ -111,7 +111,7 @@ func (f *File) Last(b Bucket) (key, value []byte, err error) {
 }
 
 // leafOf descends from the root of b to a leaf page. choose selects the child in every branch page.
-func (f *File) leafOf(b Bucket, read readFunc, choose func(branch page) (element, error)) (page, error) {
+func (f *File) leafOf(b Bucket, read func(id uint64) (page, error), choose func(branch page) (element, error)) (page, error) {
 	p, err := f.bucketRoot(b)
 	for range maxDepth {
 		if err == nil {
@@ -132,7 +132,7 @@ func (f *File) leafOf(b Bucket, read readFunc, choose func(branch page) (element
 		if err != nil {
 			return page{}, err
 		}
-		p, err = f.readPage(read, e.child)
+		p, err = read(e.child)
 		if err != nil {
 			return page{}, err
 		}

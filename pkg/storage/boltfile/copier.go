@@ -1,6 +1,9 @@
 package boltfile
 
-import "bytes"
+import (
+	"bytes"
+	"sync"
+)
 
 // maxCopy is the size in bytes of the largest page, with its overflow pages, that a pageCopier copies.
 const maxCopy = 128 << 10
@@ -30,6 +33,18 @@ func (f *File) newCopier() *pageCopier {
 
 func (c *pageCopier) release() { c.f.m.copiers.Put(c) }
 
+// page returns a page with its overflow pages. A leaf is valid until the next call.
+func (c *pageCopier) page(id uint64) (page, error) {
+	if p, found := c.f.m.branches.get(id); found {
+		return p, nil
+	}
+	p, err := c.f.readPage(c.read, id)
+	if err == nil && p.flags == flagBranch {
+		c.f.m.branches.add(p)
+	}
+	return p, err
+}
+
 // read is a readFunc whose result is valid until the next call. It leaves large pages and all errors to the mapping.
 func (c *pageCopier) read(off, n int64) ([]byte, error) {
 	if off == c.off && n <= c.filled {
@@ -56,4 +71,38 @@ func (c *pageCopier) detach(part []byte) []byte {
 		return part
 	}
 	return bytes.Clone(part)
+}
+
+// maxBranches is the size in bytes of a full branchCache, which is enough for a database of about 500 MB. In a larger one,
+// the other branch pages are read for each key, so that the memory does not grow with the database.
+const maxBranches = 4 << 20
+
+// branchCache contains copies of the first branch pages that were read. Each of them is on the path to many keys.
+type branchCache struct {
+	mutex sync.Mutex
+	pages map[uint64]page
+	size  int // bytes
+}
+
+func (c *branchCache) get(id uint64) (p page, found bool) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	p, found = c.pages[id]
+	return p, found
+}
+
+// add stores a copy of p, unless the cache is full.
+func (c *branchCache) add(p page) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if c.size+len(p.data) > maxBranches {
+		return
+	}
+
+	if c.pages == nil {
+		c.pages = map[uint64]page{}
+	}
+	p.data = bytes.Clone(p.data)
+	c.pages[p.id] = p
+	c.size += len(p.data)
 }

@@ -236,14 +236,15 @@ const (
 
 // mapping provides the bytes of a file, with bounds checks.
 type mapping struct {
-	file    *os.File
-	copiers sync.Pool // of *pageCopier
-	path    string
-	data    []byte
-	touched atomic.Int64                 // bytes returned since the memory was last released
-	regions [4 * maxRegions]atomic.Int64 // 1 + the numbers of the regions that were read since then, by their remainders
-	unmap   func() error
-	forget  func()
+	file     *os.File
+	copiers  sync.Pool // of *pageCopier
+	branches branchCache
+	path     string
+	data     []byte
+	touched  atomic.Int64                 // bytes returned since the memory was last released
+	regions  [4 * maxRegions]atomic.Int64 // 1 + the numbers of the regions that were read since then, by their remainders
+	unmap    func() error
+	forget   func()
 }
 
 // bytes returns n bytes at off, or io.ErrUnexpectedEOF. They are valid until close.
