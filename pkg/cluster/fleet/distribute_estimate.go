@@ -83,6 +83,7 @@ func compressedSize(ctx context.Context, f transport.File) (int64, error) {
 	}
 	defer file.Close()
 
+	compressor := transport.NewCompressor(file, f.Size)
 	var total float64
 	step := max(sampleSize, f.Size/samples+1)
 	for at := int64(0); at < f.Size; at += step {
@@ -91,7 +92,7 @@ func compressedSize(ctx context.Context, f transport.File) (int64, error) {
 		begin := at + (part-length)/2
 
 		var written counter
-		if err := transport.CompressFile(ctx, &written, file, begin, begin+length); err != nil {
+		if err := compressor.Compress(ctx, &written, begin, begin+length); err != nil {
 			return 0, fmt.Errorf("read %s: %w", f.Path, err)
 		}
 		total += float64(written) * float64(part) / float64(length)

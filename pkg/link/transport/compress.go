@@ -24,12 +24,18 @@ var errFormat = errors.New("the compressed stream is invalid")
 // repeat is a part of a block that equals an earlier part of the file. Its source ends before the block begins.
 type repeat struct{ gap, length, distance uint64 }
 
-// CompressFile writes the bytes of a file from offset to end, for a receiver that has those before offset.
-func CompressFile(ctx context.Context, w io.Writer, file io.ReaderAt, offset, end int64) error {
+// Compressor compresses parts of a file in ascending order. The parts share one index of the earlier bytes.
+type Compressor struct{ finder *finder }
+
+// NewCompressor returns a Compressor for a file with a size in bytes.
+func NewCompressor(file io.ReaderAt, size int64) Compressor { return Compressor{newFinder(file, size)} }
+
+// Compress writes the bytes of the file from offset to end, for a receiver that has those before offset.
+func (c Compressor) Compress(ctx context.Context, w io.Writer, offset, end int64) error {
 	if _, err := io.WriteString(w, magic); err != nil {
 		return err
 	}
-	s := &sender{file: file, at: offset, end: end}
+	s := &sender{file: c.finder.file, at: offset, end: end, finder: c.finder}
 	return s.compress(ctx, w, never)
 }
 
@@ -58,8 +64,11 @@ func (s *sender) newSplitter(ctx context.Context) (splitter, error) {
 	if s.effort == Light {
 		return func(block []byte, _ int64) ([]repeat, []byte, error) { return nil, block, nil }, nil
 	}
-	f := newFinder(s.file, s.end)
-	return f.split, eachBlock(ctx, s.file, max(0, s.at-history), s.at, func(block []byte, at int64) error {
+	f := s.finder
+	if f == nil {
+		f = newFinder(s.file, s.end)
+	}
+	return f.split, eachBlock(ctx, s.file, max(f.indexed, s.at-history), s.at, func(block []byte, at int64) error {
 		f.remember(block, at)
 		return nil
 	})
@@ -107,7 +116,7 @@ func eachBlock(ctx context.Context, file io.ReaderAt, offset, end int64, do func
 	return ctx.Err()
 }
 
-// IsCompressed reports whether r has the output of CompressFile. It consumes nothing.
+// IsCompressed reports whether r has the output of a Compressor. It consumes nothing.
 func IsCompressed(r *bufio.Reader) bool {
 	start, _ := r.Peek(len(magic)) // the next read fails, too
 	return string(start) == magic

@@ -23,6 +23,8 @@ type finder struct {
 	gear  [256]uint64 // the summand of the hash for each byte
 	index []uint64    // the last position of each anchor; its length is a power of two
 
+	indexed int64 // offset of the end of the last block in the index
+
 	// Buffers:
 	anchors []anchor
 	fresh   []byte
@@ -46,6 +48,7 @@ func newFinder(file io.ReaderAt, size int64) *finder {
 
 // remember sets f.anchors to the anchors of a block, and adds them to the index.
 func (f *finder) remember(block []byte, at int64) {
+	f.indexed = at + int64(len(block))
 	f.anchors = f.anchors[:0]
 	var hash uint64
 	for i, b := range block {

@@ -23,7 +23,7 @@ const (
 	headStart  = 500 * time.Millisecond // how far uncompressed data may fall behind, because a receiver pauses to sync
 )
 
-// SendAdaptive is like CompressFile, but stops compressing for as long as the file arrives sooner that way.
+// SendAdaptive is like Compressor.Compress, but stops compressing for as long as the file arrives sooner that way.
 func SendAdaptive(ctx context.Context, w io.Writer, file io.ReaderAt, offset, end int64, effort Effort) error {
 	if _, err := io.WriteString(w, magic); err != nil {
 		return err
@@ -50,6 +50,7 @@ type sender struct {
 	file    io.ReaderAt
 	at, end int64 // offsets of the part that is still to be sent
 	effort  Effort
+	finder  *finder // nil: each compressed frame has a new one
 }
 
 // plainFrame begins a zstd frame with a window of 1 MiB, and without a checksum (RFC 8878, 3.1.1).

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"errors"
+	"io"
 	"math/rand/v2"
 	"os/exec"
 	"slices"
@@ -30,7 +31,8 @@ func (g *growing) receive(stream []byte) error {
 func compressed(t *testing.T, data []byte, offset int) []byte {
 	t.Helper()
 	var stream bytes.Buffer
-	kit.Must(t, CompressFile(t.Context(), &stream, bytes.NewReader(data), int64(offset), int64(len(data))))
+	size := int64(len(data))
+	kit.Must(t, NewCompressor(bytes.NewReader(data), size).Compress(t.Context(), &stream, int64(offset), size))
 	return stream.Bytes()
 }
 
@@ -99,5 +101,30 @@ func TestInvalidRecords(t *testing.T) {
 		if err := file.receive(z.EncodeAll(appendNumbers(nil, numbers...), []byte(magic))); !errors.Is(err, errFormat) || file.Len() != 1000 {
 			t.Errorf("%s: %d bytes, %v", name, file.Len(), err)
 		}
+	}
+}
+
+// countedFile counts the bytes that are read.
+type countedFile struct {
+	io.ReaderAt
+	read int64
+}
+
+func (f *countedFile) ReadAt(p []byte, at int64) (int, error) {
+	f.read += int64(len(p))
+	return f.ReaderAt.ReadAt(p, at)
+}
+
+// TestPartsShareTheIndex checks that a file without repeats is read once, however many parts are compressed.
+func TestPartsShareTheIndex(t *testing.T) {
+	t.Parallel()
+	const size, step = 16 * recordSize, 2 * recordSize
+	file := &countedFile{ReaderAt: bytes.NewReader(noise(size))}
+	c := NewCompressor(file, size)
+	for end := int64(step); end <= size; end += step {
+		kit.Must(t, c.Compress(t.Context(), io.Discard, end-recordSize, end))
+	}
+	if file.read > size*11/10 {
+		t.Errorf("%d bytes were read from a file of %d", file.read, size)
 	}
 }
