@@ -187,7 +187,7 @@ func embeddedSecrets(value string) (secrets []string) {
 
 // nonFilePart returns the part of a value that is not the name of an existing file or directory.
 func nonFilePart(value string) string {
-	if fileNamePattern.MatchString(value) {
+	if looksLikeFileName(value) {
 		return ""
 	}
 	for path := filepath.Clean(value); ; path = filepath.Dir(path) {
@@ -200,8 +200,12 @@ func nonFilePart(value string) string {
 	}
 }
 
-// fileNamePattern matches values that look like the name of a file, even if it does not exist.
-var fileNamePattern = regexp.MustCompile(`^[^\r\n]{0,200}\.(key|pem|crt|cer|txt|age|conf|config|ya?ml|json|db)$`)
+// looksLikeFileName reports whether a value looks like the name of a file, even if it does not exist.
+// Its pattern is too large to compile at each start of the program.
+func looksLikeFileName(name string) bool {
+	form := regexp.MustCompile(`^[^\r\n]{0,200}\.(key|pem|crt|cer|txt|age|conf|config|ya?ml|json|db)$`)
+	return form.MatchString(name)
+}
 
 // inEnvironment returns the secrets in environment variables: in variables for flags, for AWS and for
 // kubectl, and in all others with a name such as TOKEN. open contains the values for flags that are not secret.

@@ -48,9 +48,6 @@ func Driver() store.Driver {
 }
 
 var (
-	// containerName matches the names that Azure allows, except those of containers with a special purpose.
-	containerName = regexp.MustCompile(`^[a-z0-9](-?[a-z0-9]){2,62}$`)
-
 	// otherForms match URLs with which other programs name a container. Their groups have the names account, container
 	// and prefix.
 	otherForms = []*regexp.Regexp{
@@ -85,7 +82,7 @@ func prepare(place string, o store.Options) (*bucket, error) {
 	name, prefix, _ := strings.Cut(strings.TrimPrefix(place, scheme), "/")
 	e := o.Encryption
 	switch {
-	case !containerName.MatchString(name):
+	case !isContainerName(name):
 		return nil, hint.New(fmt.Errorf("%w: %q: %q is not the name of a container", store.ErrURL, place, name), "give the name of a container: azure://CONTAINER/PREFIX")
 	case !utf8.ValidString(prefix):
 		return nil, hint.New(fmt.Errorf("%w: %q: names of objects are in UTF-8", store.ErrURL, place), "give a prefix in UTF-8, such as azure://%s/prod", name)
@@ -177,4 +174,11 @@ func isBlob(r *http.Request, response *http.Response) bool {
 	query := r.URL.Query()
 	asked := r.Method == http.MethodGet && !query.Has("comp") && !query.Has("restype")
 	return asked && response.StatusCode < http.StatusMultipleChoices
+}
+
+// isContainerName reports whether Azure allows a name for a container that has no special purpose.
+// Its pattern is too large to compile at each start of the program.
+func isContainerName(name string) bool {
+	form := regexp.MustCompile(`^[a-z0-9](-?[a-z0-9]){2,62}$`)
+	return form.MatchString(name)
 }

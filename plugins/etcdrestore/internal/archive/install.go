@@ -189,7 +189,7 @@ func (o *ArchiveInstallOptions) Validate() error {
 		return fmt.Errorf("--interval must be from 1s to 24h, not %s", o.Interval)
 	case !slices.Contains([]string{"127.0.0.1:9379", "localhost:9379", ":9379", "0.0.0.0:9379", "[::]:9379"}, o.Metrics):
 		return fmt.Errorf("--metrics must be 127.0.0.1:9379, or :9379 for all addresses, not %s", o.Metrics)
-	case o.Image != "" && !imageName.MatchString(o.Image):
+	case o.Image != "" && !isImageName(o.Image):
 		return fmt.Errorf("--image must be the name of an image, such as registry.example.com/etcd-restore:0.1.0, not %q", o.Image)
 	case o.Unencrypted && o.Archives.KeyFile != "":
 		return errors.New("--unencrypted and --archive-key contradict each other")
@@ -222,8 +222,12 @@ func (o *ArchiveInstallOptions) Validate() error {
 	return clusterErr
 }
 
-// imageName matches image names that kubelets accept.
-var imageName = regexp.MustCompile(`^(([a-zA-Z0-9.-]+|\[[0-9a-fA-F:]+\])(:\d+)?/)?[a-z0-9]+([._/-]+[a-z0-9]+)*(:\w[\w.-]{0,127})?(@[a-z0-9]+:[0-9a-f]{32,})?$`)
+// isImageName reports whether kubelets accept the name of an image.
+// Its pattern is too large to compile at each start of the program.
+func isImageName(name string) bool {
+	form := regexp.MustCompile(`^(([a-zA-Z0-9.-]+|\[[0-9a-fA-F:]+\])(:\d+)?/)?[a-z0-9]+([._/-]+[a-z0-9]+)*(:\w[\w.-]{0,127})?(@[a-z0-9]+:[0-9a-f]{32,})?$`)
+	return form.MatchString(name)
+}
 
 // Run installs the archivers, waits until they archive, and installs the CronJobs.
 func (o *ArchiveInstallOptions) Run(ctx context.Context) error {
