@@ -72,8 +72,12 @@ func putBase(ctx context.Context, a *archive.Archive, file string) (b archive.Ba
 	if err != nil {
 		return b, err
 	}
+	hash, err := s.HashKV(ctx, 0, nil)
+	if err != nil {
+		return b, err
+	}
 	now := time.Now()
-	b = archive.Base{Line: archive.NewLine(now), Taken: now, Compacted: max(1, view.Compacted())}
+	b = archive.Base{Line: archive.NewLine(now), Taken: now, HashKV: hash.Hash, Compacted: max(1, view.Compacted())}
 	if err := a.Key.Trace(ctx, s, &b, nil); err != nil {
 		return b, err
 	}
