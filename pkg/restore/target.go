@@ -197,7 +197,10 @@ func (r *run) measure(size int64) error {
 	r.plan.Space = nil
 	byDevice := map[uint64]int{}
 	for i, m := range r.members {
-		dir := durable.Existing(m.snapDir)
+		dir, err := durable.Existing(m.snapDir)
+		if err != nil {
+			return err
+		}
 		free, device, err := durable.Space(dir)
 		if err != nil {
 			return err

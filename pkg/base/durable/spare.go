@@ -16,7 +16,11 @@ const reserveLimit = 1 << 30
 // need not exist yet. Spare leaves a tenth of the file system free, but not more than 1 GiB. It returns 0 if
 // less than 5 % of the inodes are free, and math.MaxInt64 if the size of the file system is not known.
 func Spare(path string) int64 {
-	s, err := usage(Existing(path))
+	dir, err := Existing(path)
+	if err != nil {
+		return math.MaxInt64
+	}
+	s, err := usage(dir)
 	if err != nil {
 		return math.MaxInt64
 	}
@@ -37,22 +41,32 @@ func (s space) spare() int64 {
 // SameDisk reports whether two paths are on one file system. They need not exist yet. It returns false if
 // that is not known.
 func SameDisk(a, b string) bool {
-	_, first, err := Space(Existing(a))
+	first, err := deviceFor(a)
 	if err != nil {
 		return false
 	}
-	_, second, err := Space(Existing(b))
+	second, err := deviceFor(b)
 	return err == nil && first == second
 }
 
-// Existing returns path, or its nearest parent directory that exists.
-func Existing(path string) string {
+// deviceFor returns the file system on which a path is, or would be created.
+func deviceFor(path string) (uint64, error) {
+	dir, err := Existing(path)
+	if err != nil {
+		return 0, err
+	}
+	_, device, err := Space(dir)
+	return device, err
+}
+
+// Existing returns path, or its nearest parent directory that exists. It returns an error if that cannot be determined.
+func Existing(path string) (string, error) {
 	if absolute, err := filepath.Abs(path); err == nil {
 		path = absolute
 	}
 	for {
 		if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) || path == filepath.Dir(path) {
-			return path
+			return path, err
 		}
 		path = filepath.Dir(path)
 	}
