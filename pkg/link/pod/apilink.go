@@ -33,6 +33,7 @@ type APILink struct {
 	up        atomic.Bool
 	first     sync.Once    // later requests use the connection of the first one
 	handshake atomic.Int64 // duration of the last one for a command in a pod
+	large     sync.Mutex   // held while an answer above bounded.Answer is read
 }
 
 // Bridged returns a configuration whose clients use the link. They cannot watch, because they read each answer to its end.
@@ -114,7 +115,9 @@ func (b bridge) attempt(r *http.Request, begun func()) (_ *http.Response, err er
 	defer answer.Body.Close()
 	begun()
 
-	body, err := bounded.Read(answer.Body, limitOf(r, answer))
+	inTurn := &largeInTurn{Reader: answer.Body, turn: &b.link.large}
+	defer inTurn.end()
+	body, err := bounded.Read(inTurn, limitOf(r, answer))
 	if errors.Is(err, bounded.ErrTooLarge) {
 		runtime.GC() // otherwise the next answer could take as much memory again
 		return nil, fmt.Errorf("read the answer of the API server: %w", err)
@@ -125,6 +128,31 @@ func (b bridge) attempt(r *http.Request, begun func()) (_ *http.Response, err er
 
 	answer.Body = io.NopCloser(bytes.NewReader(body))
 	return answer, nil
+}
+
+// largeInTurn reads an answer. Above bounded.Answer, it waits until no other such answer is being read. Otherwise each
+// simultaneous request could take the memory of bounded.List.
+type largeInTurn struct {
+	io.Reader
+	turn  *sync.Mutex
+	read  int64 // bytes
+	holds bool  // it has locked turn
+}
+
+func (l *largeInTurn) Read(p []byte) (int, error) {
+	if l.read > int64(bounded.Answer) && !l.holds {
+		l.turn.Lock()
+		l.holds = true
+	}
+	n, err := l.Reader.Read(p)
+	l.read += int64(n)
+	return n, err
+}
+
+func (l *largeInTurn) end() {
+	if l.holds {
+		l.turn.Unlock()
+	}
 }
 
 // listPath matches the paths of lists. A proxy may add a prefix.
