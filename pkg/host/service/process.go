@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/prometheus/procfs"
@@ -59,7 +60,7 @@ func Writers(files ...string) (found []Process, err error) {
 		info, err := os.Stat(file)
 		if err == nil {
 			infos = append(infos, info)
-		} else if !errors.Is(err, fs.ErrNotExist) {
+		} else if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) { // a barrier is a file in place of a directory
 			return nil, err
 		}
 	}

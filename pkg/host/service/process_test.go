@@ -20,7 +20,7 @@ func TestWriters(t *testing.T) {
 	kit.Must(t, os.WriteFile(db, nil, 0o600))
 	writer := open(t, `exec 9<>"$0"`, db)
 	open(t, `exec 9<"$0"`, db)
-	found, err := Writers(filepath.Join(filepath.Dir(db), "missing"), db)
+	found, err := Writers(filepath.Join(filepath.Dir(db), "missing"), filepath.Join(db, "below a file"), db)
 	kit.Must(t, err)
 	if len(found) != 1 || found[0].PID != writer {
 		t.Errorf("got %+v, want process %d", found, writer)
