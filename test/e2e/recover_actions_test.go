@@ -84,7 +84,7 @@ func TestRecoverActs(t *testing.T) {
 		n.Shell(t, "cp /lib/systemd/system/kubelet.service /etc/systemd/system; sync -f /etc") // the lab does not keep /lib
 		r.powerOff(t, n)
 		r.powerOn(t, n.Name)
-		requireText(t, n.Shell(t, "cat /etc/fstab; systemctl is-enabled swap.target || true"), "# "+swapEntry, "masked")
+		requireText(t, n.Shell(t, "cat /etc/fstab; systemctl is-enabled swap.target || true"), "# "+strings.TrimSpace(swapEntry), "masked")
 		r.requireNothingLeft(t)
 	})
 	t.Run("through a helper pod", func(t *testing.T) { // the restart of the kubelet cuts the connection

@@ -25,7 +25,7 @@ func planHostname(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 		if err := nodefiles.Rewrite(keep, "/etc/hostname", []byte(name+"\n")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		if err := execute(ctx, "hostname", name); err != nil {
+		if err := executePrivileged(ctx, "hostname", name); err != nil {
 			return err
 		}
 		return kubelet.Do(ctx, keep)

@@ -1,12 +1,10 @@
 package nodefix
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os/exec"
 	"strings"
 
 	"github.com/prometheus/procfs"
@@ -58,20 +56,12 @@ func planSwap(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 		if err := execute(ctx, "systemctl", "mask", swapTarget); err != nil {
 			return err
 		}
-		if err := execute(ctx, "swapoff", devices...); err != nil {
+		if err := executePrivileged(ctx, "swapoff", devices...); err != nil {
 			return err
 		}
 		return kubelet.Do(ctx, keep)
 	}
 	return p, nil
-}
-
-// execute runs a program, and adds its output to its error.
-func execute(ctx context.Context, program string, args ...string) error {
-	if out, err := exec.CommandContext(ctx, program, args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w: %s", program, err, bytes.TrimSpace(out))
-	}
-	return nil
 }
 
 // swapDevices returns the devices and files in use for swap. It returns an error if their pages may not fit into the memory.
