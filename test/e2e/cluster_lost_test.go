@@ -22,7 +22,7 @@ func (f *fleet) testLost(t *testing.T) {
 		f.restore(t, f.work.SSH()...)
 		requireJSON(t, "Check", f.cluster(t, f.overSSH("check", "-o", "json")...))
 	})
-	t.Run("power failure while staging", func(t *testing.T) {
+	step(t, "power failure while staging", func(t *testing.T) {
 		f.save(t)
 		f.lose(t)
 		hold := f.node.HoldSSH(t, "intent:stage/data")

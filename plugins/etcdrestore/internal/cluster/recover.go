@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
@@ -185,6 +186,7 @@ type recovering struct {
 	tried      []decision.Action // that were carried out or refused
 	failed     bool              // an action has failed, so recover changes nothing more
 	afterwards []string          // what remains for the user after the actions
+	retried    bool              // see mayRetry
 	removed    bool              // a member was removed, and its machine is still known
 
 	leftOut    bool                   // recover has added nodes to ExcludeNode for a restore
@@ -230,7 +232,14 @@ func (r *recovering) applyAll(ctx context.Context) error {
 			continue
 		}
 
-		if err := r.apply(ctx, next); err != nil {
+		err = r.apply(ctx, next)
+		if r.mayRetry(done, err) {
+			r.retried = true
+			r.report.Remedies = r.report.Remedies[:len(r.report.Remedies)-1] // the last one was not applied
+			r.Say("%v", err)
+			continue
+		}
+		if err != nil {
 			return err
 		}
 		if r.report.Outcome != "" {
@@ -239,6 +248,14 @@ func (r *recovering) applyAll(ctx context.Context) error {
 		}
 		done = append(done, next)
 	}
+}
+
+// mayRetry reports whether recover repeats its diagnosis after an error. It does so once if the remedy after a rollback was outdated
+// before it began. A rollback does not wait for an etcd that did not serve, so the diagnosis may have found that etcd still stopped.
+func (r *recovering) mayRetry(done []*remedy.Remedy, err error) bool {
+	afterRollback := len(done) > 0 && done[len(done)-1].Kind == remedy.Rollback
+	notBegun := errors.Is(err, remedy.ErrOutdated) && !errors.Is(err, nodeapi.ErrPartlyDone)
+	return afterRollback && notBegun && !r.retried
 }
 
 // diagnose waits until the effect of the last remedy is known, and returns the next one. isNew reports whether recover applies it.
