@@ -78,7 +78,7 @@ func TestRecoverFiles(t *testing.T) {
 	step(t, "lost certificates and --force-new-cluster", func(t *testing.T) {
 		r.halt(t, "cd "+pki+`; rm etcd/peer.key apiserver.crt /var/lib/kubelet/pki/kubelet-client-current.pem
 			sed -i 's|^    - etcd$|&\n    - --force-new-cluster|' `+etcd)
-		requireText(t, r.fixFiles(t, "create "+pki+"/etcd/peer.crt"), "remove --force-new-cluster", "missing or damaged")
+		requireText(t, r.fixFiles(t, "remove --force-new-cluster"), "create "+pki+"/etcd/peer.crt", "missing or damaged")
 		requireOriginal(t)
 		for file, ca := range map[string]string{"etcd/peer.crt": "etcd/ca", "apiserver.crt": "ca"} {
 			issuer, _ := readCA(t, s.node, ca)
