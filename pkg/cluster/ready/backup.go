@@ -200,7 +200,7 @@ func (f *Facts) readCopy() Preparation {
 		return no("%s ends %s ago, and --max-age is %s", c.Name, notation.Period(f.age(c.Until)), notation.Period(f.Request.MaxAge)).next(again)
 	case c.State.Line != source.State.Line:
 		return no("%s and the archive end in different timelines", c.Name).next(again)
-	case f.needsCopy() && c.LastPKI != source.LastPKI:
+	case f.needsCopy() && !f.copyHasPKI(source):
 		return no("%s lacks the newest PKI backup", c.Name).next(again)
 	case f.needsCopy() && f.hasOutsideCopy():
 	case ours == "" && theirs == "":

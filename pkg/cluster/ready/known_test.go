@@ -58,6 +58,9 @@ func TestDirectoryOfOnlyNode(t *testing.T) {
 		"an old copy":           {found, func(f *Facts) { f.Request.Copy, f.Copy.Until = "mine", ago(2*day) }, lost, "k archive copy " + nodeArchive + " mine"},
 		"a copy without CAs":    {found, func(f *Facts) { f.Request.Copy, f.Backup.LastPKI = "mine", "new" }, lost, "k archive copy " + nodeArchive + " mine"},
 		"itself as the copy":    {found, func(f *Facts) { f.Request.Copy = nodeDirectory }, "elsewhere! copy? > machines! store?", copyCommand},
+		"a copy with the same CAs in an earlier version": {
+			found, func(f *Facts) { f.Request.Copy, f.Backup.LastPKI, f.Copy.LastPKI = "mine", "new", f.PKI.Digest }, ">", "",
+		},
 		"a copy on the node": {
 			found, func(f *Facts) { f.Request.Copy, f.Hostname = "etcd-backup", "cp1" },
 			"elsewhere! copy? > machines! store?", copyCommand + "  # on another machine",

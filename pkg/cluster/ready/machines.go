@@ -78,15 +78,9 @@ func (f *Facts) authorities() Preparation {
 		return pkiAhead()
 	}
 
-	var names []string
-	for _, n := range f.Plane.Nodes {
-		if n.Report != nil && !archivers.MayRunOn(n) {
-			continue
-		}
-		if n.Report == nil || n.Report.PKIDigest == "" {
-			return unknown("the PKI backup cannot be compared with the files on %s", n.Name).next(hint.Plugin("status").For(f.Commands))
-		}
-		names = append(names, n.Name)
+	names, unread := f.pkiNodes()
+	if unread != "" {
+		return unknown("the PKI backup cannot be compared with the files on %s", unread).next(hint.Plugin("status").For(f.Commands))
 	}
 
 	storedByNodes := f.archiversHavePKI() && archivers.IsOfOneNode(f.PKI.Digest, f.Plane, names)
@@ -94,6 +88,28 @@ func (f *Facts) authorities() Preparation {
 		return f.keepPKI(no("certificates, keys or flags on the nodes have changed since the PKI backup %s ago", notation.Period(f.age(f.PKI.Time))))
 	}
 	return yes("the PKI backup from %s ago matches the files on the nodes", notation.Period(f.age(f.PKI.Time)))
+}
+
+// pkiNodes returns the nodes whose files belong into the PKI backup, or else the first one that has not reported its files.
+func (f *Facts) pkiNodes() (names []string, unread string) {
+	for _, n := range f.Plane.Nodes {
+		if n.Report != nil && !archivers.MayRunOn(n) {
+			continue
+		}
+		if n.Report == nil || n.Report.PKIDigest == "" {
+			return nil, n.Name
+		}
+		names = append(names, n.Name)
+	}
+	return names, ""
+}
+
+// copyHasPKI reports whether the copy has the archive's newest PKI backup, or the current files of all nodes. After archive install
+// has stored these, each archiver stores those of its own node again, with another digest.
+func (f *Facts) copyHasPKI(source *Stored) bool {
+	names, _ := f.pkiNodes()
+	isCurrent := len(names) > 0 && f.Copy.LastPKI == archivers.PKIDigest(f.Plane, names)
+	return isCurrent || f.Copy.LastPKI == source.LastPKI
 }
 
 func (f *Facts) secrets() Preparation {
