@@ -251,7 +251,8 @@ func TestRecoverAsks(t *testing.T) {
 	})
 	t.Run("abandoned learner", func(t *testing.T) {
 		address := r.Lab.Address(t, 19)
-		r.node.Must(t, lab.Etcdctl("member", "add", "cp9", "--learner", "--peer-urls", "https://"+net.JoinHostPort(address, "2380"))...)
+		add := lab.Etcdctl("member", "add", "cp9", "--learner", "--peer-urls", "https://"+net.JoinHostPort(address, "2380"))
+		r.node.Shell(t, `timeout 60 sh -c 'until "$@"; do sleep 1; done' sh "$@"`, add...) // etcd refuses for 5 s after a peer has connected
 		result := r.act(t, acceptActions)
 		requireCode(t, stuck, result)
 		requireText(t, result.Stdout, "--assert-destroyed "+address)
