@@ -47,15 +47,13 @@ func Driver() store.Driver {
 	}
 }
 
-var (
-	// otherForms match URLs with which other programs name a container. Their groups have the names account, container
-	// and prefix.
-	otherForms = []*regexp.Regexp{
-		regexp.MustCompile(`^https?://(?P<account>[a-z0-9]+)\.(?:blob|dfs)\.[^/]+/(?P<container>[a-z0-9-]+)/?(?P<prefix>[^?#]*)`),
-		regexp.MustCompile(`^(?:abfs|wasb)s?://(?P<container>[a-z0-9-]+)@(?P<account>[a-z0-9]+)\.[^/]+/?(?P<prefix>.*)`),
-		regexp.MustCompile(`^(?:az|azblob|azure-blob|azureblob):/+(?P<account>)(?P<container>[a-z0-9-]+)/?(?P<prefix>[^?#]*)`),
-	}
-)
+// otherForms match URLs with which other programs name a container. Their groups have the names account, container
+// and prefix.
+var otherForms = []*regexp.Regexp{
+	regexp.MustCompile(`^https?://(?P<account>[a-z0-9]+)\.(?:blob|dfs)\.[^/]+/(?P<container>[a-z0-9-]+)/?(?P<prefix>[^?#]*)`),
+	regexp.MustCompile(`^(?:abfs|wasb)s?://(?P<container>[a-z0-9-]+)@(?P<account>[a-z0-9]+)\.[^/]+/?(?P<prefix>.*)`),
+	regexp.MustCompile(`^(?:az|azblob|azure-blob|azureblob):/+(?P<account>)(?P<container>[a-z0-9-]+)/?(?P<prefix>[^?#]*)`),
+}
 
 // suggest returns an error with the URL to use if another program would take url for a container, and else nil.
 func suggest(url string) error {
