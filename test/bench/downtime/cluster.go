@@ -31,6 +31,7 @@ type cluster struct {
 	objects  *probe.Objects   // through the load balancer
 	direct   []*probe.Objects // through the API server of each node
 	image    string           // for pods that do nothing
+	peer     string           // see runPeer
 	logs     string           // directory; "" for no logs
 	balancer string           // its address
 
@@ -38,12 +39,12 @@ type cluster struct {
 	parts   []part // of the current repair
 }
 
-func setUp(t etcdtest.T, nodes int, plugin, logs string) *cluster {
+func setUp(t etcdtest.T, nodes int, plugin, peer, logs string) *cluster {
 	programs := map[string]string{pluginName: plugin}
 	l := lab.Up(t, lab.Options{Nodes: nodes, Systemd: true, Quota: 8 << 30, Programs: programs})
 	c := &cluster{
 		t: t, lab: l, nodes: l.Nodes(), node: l.Node(1), balancer: l.Address(t, 1), work: l.Workstation(t, programs),
-		logs: logs, logName: "setup",
+		peer: peer, logs: logs, logName: "setup",
 	}
 	for _, n := range c.nodes {
 		ready, err := probe.Watch(t.Context(), c.config(n.Address(t)))

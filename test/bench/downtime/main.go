@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
@@ -29,12 +30,17 @@ func run() error {
 	rounds := flag.Int("rounds", 5, "how often each row is measured")
 	size := flag.Int64("bytes", 2<<30, "size of the database in the row large")
 	plugin := flag.String("plugin", "bin/kubectl-etcd_restore", "the plugin")
+	peer := flag.String("peer", "", "absolute `PATH` of another tool that ends a lost quorum; it gets the members as NAME=PEER-URL,...")
 	logs := flag.String("logs", "", "`DIR` for the output of each command, with times, and the journals of the nodes")
 	states := flag.String("rows", "", "`LIST` such as member,data,quorum,quorum-500,data-500 (default: all)")
-	sides := flag.String("sides", "", "`LIST` of the plugin's ssh, pods, link and node, and of script and script-apiserver (default: all)")
+	sides := flag.String("sides", "", "`LIST` of the plugin's ssh, pods, link and node, and of script, script-apiserver, guide and peer (default: all)")
 	flag.Parse()
 
-	groups, err := selectRows(rows(*nodes, *size), *states, *sides)
+	possible := rows(*nodes, *size)
+	if *peer == "" {
+		possible = slices.DeleteFunc(possible, func(r row) bool { return r.side == sidePeer })
+	}
+	groups, err := selectRows(possible, *states, *sides)
 	if err != nil {
 		return err
 	}
@@ -50,7 +56,7 @@ func run() error {
 	defer stop()
 	all := &results{}
 	err = etcdtest.Run(ctx, note, func(t etcdtest.T) {
-		c := setUp(t, *nodes, *plugin, *logs)
+		c := setUp(t, *nodes, *plugin, *peer, *logs)
 		for _, group := range groups {
 			for i := range *rounds {
 				c.round(i+1, group, all)

@@ -52,7 +52,7 @@ func (c *cluster) measure(r row) measurement {
 	}
 	c.log(m.String())
 	c.keepJournals()
-	c.verify(r.state, before)
+	c.verify(r, before)
 	c.await(func(ctx context.Context) error { return c.objects.ClearDeployment(ctx, before.marker) })
 	return m
 }

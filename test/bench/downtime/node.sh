@@ -4,12 +4,16 @@ set -euo pipefail
 pki=/etc/kubernetes/pki
 snapshot=/root/snap.db
 staged=/var/lib/etcd-staged
+parked=/root/manifests
 manifest=/etc/kubernetes/manifests/etcd.yaml
+[[ -e $manifest ]] || manifest=$parked/etcd.yaml
 data=$(awk '$1 == "path:" { path = $2 } $1 == "name:" && $2 == "etcd-data" { dir = path } END { print dir }' $manifest)
 
 ctl() { etcdctl --endpoints https://127.0.0.1:2379 --cacert $pki/etcd/ca.crt --cert $pki/etcd/peer.crt --key $pki/etcd/peer.key "$@"; }
 
 flag() { sed -n "s/^ *- --$1=//p" $manifest; }
+
+stopped() { [[ ! $(crictl ps -q --name '^(etcd|kube-apiserver|kube-controller-manager|kube-scheduler)$') ]]; }
 
 # retry COMMAND... gives up after two minutes.
 retry() {
@@ -31,6 +35,12 @@ stop) # CONTAINER...: without a grace period, because their state is discarded
 		xargs -P 0 -n 1 crictl stop -t 0 <<<"$running" >/dev/null || ((SECONDS < 60))
 	done
 	;;
+park) # the kubelet stops the control plane, with its grace period
+	mkdir -p $parked
+	mv /etc/kubernetes/manifests/*.yaml $parked
+	retry stopped
+	;;
+unpark) mv $parked/*.yaml /etc/kubernetes/manifests ;;
 save) ctl snapshot save $snapshot ;;
 send) ssh -F /root/.ssh/config "$1" node.sh receive <$snapshot ;;
 receive) cat >$snapshot ;;

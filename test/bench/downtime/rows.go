@@ -13,6 +13,9 @@ type row struct {
 	repair func(c *cluster) // is measured
 }
 
+// sidePeer is another tool, which the user provides.
+const sidePeer = "peer"
+
 func (r row) name() string { return r.state.name + "/" + r.side }
 
 // state describes the cluster before a measurement.
@@ -61,6 +64,8 @@ func rows(nodes int, largeBytes int64) []row {
 		{data, "script", script("restore")},
 		{quorum, "ssh", overSSH(fromSurvivor)},
 		{quorum, "script", script("salvage")},
+		{quorum, "guide", script("guide")},
+		{quorum, sidePeer, runPeer},
 		{fresh, "ssh", overSSH("status")}, // copies the program
 		{status, "ssh", overSSH("status")},
 		{status, "pods", throughPods("status")},

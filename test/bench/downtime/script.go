@@ -40,6 +40,9 @@ func script(procedure string, variant ...string) func(*cluster) {
 	}
 }
 
+// runPeer runs the program of -peer on the workstation.
+func runPeer(c *cluster) { c.command(sidePeer, []string{c.peer, c.members(c.nodes...)}) }
+
 // members returns members in the form of etcd's flag --initial-cluster.
 func (c *cluster) members(nodes ...*lab.Node) string {
 	var all []string

@@ -17,12 +17,13 @@ type content struct {
 }
 
 // verify checks that all members are in one cluster and have the data, and that the repair has caused that.
-func (c *cluster) verify(s state, before content) {
+func (c *cluster) verify(r row, before content) {
 	last := c.status(c.nodes[len(c.nodes)-1]).Header
-	if s.rejoins && last.MemberId == before.last {
+	restored := last.ClusterId != before.cluster
+	if !restored && last.MemberId == before.last {
 		c.t.Fatalf("the member was not replaced")
 	}
-	if restored := last.ClusterId != before.cluster; restored == s.rejoins {
+	if restored == r.rejoins && r.side != sidePeer { // --force-new-cluster keeps the ID
 		c.t.Fatalf("the wrong repair has happened: the cluster ID was %x, and is %x", before.cluster, last.ClusterId)
 	}
 	for i, n := range c.nodes {
@@ -34,7 +35,7 @@ func (c *cluster) verify(s state, before content) {
 		}
 		c.await(func(ctx context.Context) error { return hasMarker(ctx, c.direct[i], before.marker) })
 	}
-	if !s.rejoins && c.objects.Gone(c.t.Context(), before.marker) == nil {
+	if !r.rejoins && c.objects.Gone(c.t.Context(), before.marker) == nil {
 		c.t.Fatalf("the client's pod has run before the restore, so the cluster was not down")
 	}
 }

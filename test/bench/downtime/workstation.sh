@@ -51,6 +51,14 @@ start() {
 	on "$1" wake
 }
 
+park() { on "$1" park; }
+
+unpark() {
+	on "$1" switch
+	on "$1" unpark
+	on "$1" wake
+}
+
 each login
 case $procedure in
 rewind) # the cluster serves until the new data is ready
@@ -66,6 +74,12 @@ salvage) # only the first member has data
 	together "each stop_clients" "on $first save"
 	together "each stop" "each stage_survivor"
 	each start
+	;;
+guide) # the procedure of kubernetes.io, with a snapshot of the first member
+	on "$first" save
+	each park
+	each stage_survivor
+	each unpark
 	;;
 replace) # the last member has lost its data; its manifest lists all members
 	containers=etcd
