@@ -22,21 +22,6 @@ func (f *fleet) testLost(t *testing.T) {
 		f.restore(t, f.work.SSH()...)
 		requireJSON(t, "Check", f.cluster(t, f.overSSH("check", "-o", "json")...))
 	})
-	step(t, "power failure while staging", func(t *testing.T) {
-		f.save(t)
-		f.lose(t)
-		hold := f.node.HoldSSH(t, "intent:stage/data")
-		p := f.start(t, f.overSSH("restore", f.work.Path(fromCP1), "--yes")...)
-		hold.Wait(t)
-		requireEqual(t, "manifests while the data is written", 0, len(f.node.Manifests(t)))
-		f.PowerOff(t, f.Nodes()...)
-		p.Kill()
-		f.PowerOn(t, f.Nodes()...)
-
-		requireCode(t, done, f.cluster(t, f.overSSH("recover", "--yes", "--accept", "other-run,unproven")...))
-		f.everyReady(t)
-		f.requireEverywhere(t, after())
-	})
 	t.Run("from the survivor", func(t *testing.T) {
 		f.save(t)
 		f.lose(t)
@@ -46,6 +31,25 @@ func (f *fleet) testLost(t *testing.T) {
 		f.requireMovedEverywhere(t)
 		f.requireAlive(t)
 	})
+}
+
+// Without a quorum, a restore stops the control plane while it writes the new data, and then all machines lose power. One command
+// ends the outage. After the rollback, the survivor's etcd locks its data without answering, so recover stops it through systemd.
+func TestStagingLosesPower(t *testing.T) {
+	f := setUpFleet(t, lab.Options{Nodes: 3, Systemd: true})
+	f.save(t)
+	f.lose(t)
+	hold := f.node.HoldSSH(t, "intent:stage/data")
+	p := f.start(t, f.overSSH("restore", f.work.Path(fromCP1), "--yes")...)
+	hold.Wait(t)
+	requireEqual(t, "manifests while the data is written", 0, len(f.node.Manifests(t)))
+	f.PowerOff(t, f.Nodes()...)
+	p.Kill()
+	f.PowerOn(t, f.Nodes()...)
+
+	requireCode(t, done, f.cluster(t, f.overSSH("recover", "--yes", "--accept", "other-run,unproven")...))
+	f.everyReady(t)
+	f.requireEverywhere(t, after())
 }
 
 // One of three nodes has lost its data, and rejoins with the runbook.
