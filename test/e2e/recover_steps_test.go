@@ -66,8 +66,9 @@ func TestRecoverWithSteps(t *testing.T) {
 }
 
 var (
-	printedPrune = regexp.MustCompile(`kubectl.etcd.restore prune .*`)
-	startsNode   = regexp.MustCompile(`power (it |them )?on|systemctl start`)
+	printedPrune   = regexp.MustCompile(`kubectl.etcd.restore prune .*`)
+	printedRestore = regexp.MustCompile(`kubectl.etcd.restore restore SNAPSHOT .*`)
+	startsNode     = regexp.MustCompile(`power (it |them )?on|systemctl start`)
 )
 
 // requireKeptOff checks that status does not start cp2 and cp3 after a restore without them, through helper pods or over ssh.
@@ -102,8 +103,9 @@ func (r *reader) testRestoreOfSplit(t *testing.T) {
 		return strings.TrimSpace(n.Run(t, lab.Etcdctl("get", "/written-on", "--print-value-only")...).Stdout)
 	}
 
-	steps := r.awaitDiagnosis(t, "restore a snapshot on all nodes")
-	restored := r.work.Run(t, "bash", "-c", strings.Replace(steps[len(steps)-1], "SNAPSHOT", "split.db --yes", 1))
+	command := printedRestore.FindString(r.awaitScreen(t, "restore a snapshot on all nodes"))
+	requireText(t, command, "SNAPSHOT")
+	restored := r.work.Run(t, "bash", "-c", strings.Replace(command, "SNAPSHOT", "split.db --yes", 1))
 	t.Log(restored.Stderr, restored.Stdout)
 	requireCode(t, done, restored)
 	for _, n := range r.Nodes() {
@@ -174,6 +176,13 @@ func (r *reader) recoverCommand() string {
 // awaitDiagnosis waits until a dry run of recover prints a text, and returns its steps.
 func (r *reader) awaitDiagnosis(t *testing.T, text string) []string {
 	t.Helper()
+	_, steps, _ := strings.Cut(r.awaitScreen(t, text), "\nnext:\n")
+	return strings.Split(strings.TrimSpace(steps), "\n")
+}
+
+// awaitScreen waits until a dry run of recover prints text, and returns its output.
+func (r *reader) awaitScreen(t *testing.T, text string) string {
+	t.Helper()
 	var output string
 	r.eventually(t, func(context.Context) error {
 		output = r.work.Run(t, "bash", "-c", r.recoverCommand()+" --dry-run").Stdout
@@ -183,8 +192,7 @@ func (r *reader) awaitDiagnosis(t *testing.T, text string) []string {
 		return nil
 	})
 	t.Log(output)
-	_, steps, _ := strings.Cut(output, "\nnext:\n")
-	return strings.Split(strings.TrimSpace(steps), "\n")
+	return output
 }
 
 // enterSteps runs the printed steps up to the next recover.
