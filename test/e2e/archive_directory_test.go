@@ -37,7 +37,7 @@ func (s *scheduler) enter(t *testing.T, line string, code int, texts ...string) 
 	r := s.work.Run(t, "sh", "-c", line)
 	t.Logf("$ %s    # %.0f s\n%s%s", line, r.Took.Seconds(), r.Stderr, r.Stdout)
 	requireCode(t, code, r)
-	requireText(t, strings.Join(strings.Fields(r.Stderr+r.Stdout), " "), texts...)
+	requireText(t, r.Stderr+r.Stdout, texts...)
 	return r
 }
 
@@ -56,7 +56,7 @@ func (s *scheduler) awaitStatus(t *testing.T, want string) {
 	t.Helper()
 	s.eventually(t, func(context.Context) error {
 		text := s.work.Run(t, plugin, "archive", "status").Stdout
-		if !strings.Contains(strings.Join(strings.Fields(text), " "), want) {
+		if !strings.Contains(unwrapped(text), want) {
 			return fmt.Errorf("%q is missing:\n%s", want, text)
 		}
 		return nil

@@ -116,7 +116,7 @@ func TestArchiveOnEachNode(t *testing.T) {
 		status := s.enter(t, program+"archive status", 4, "NOT ARCHIVING on cp1")
 		s.enter(t, pasted(t, status.Stdout, "archive install")+" --yes", done, "created "+backupDir+" on cp1", "on each of 2")
 		requireEqual(t, "the CronJobs", "cronjob.batch/prune-etcd-archive-cp1 cronjob.batch/prune-etcd-archive-cp3",
-			strings.Join(strings.Fields(kubectl(t, "-n kube-system get cronjobs -o name")), " "))
+			unwrapped(kubectl(t, "-n kube-system get cronjobs -o name")))
 		s.enter(t, program+"archive drill cp1:"+backupDir, done, "can be restored")
 		s.enter(t, program+"log -n till", done, "using cp3:"+backupDir)
 	})
@@ -139,7 +139,7 @@ func TestArchiveOnEachNode(t *testing.T) {
 		s.work.Must(t, "rm", "-r", ".cache") // it has the intact snapshot, from the dry run
 		r := (&reader{scene: s.scene, work: s.work}).recover(t, command)
 		requireCode(t, done, r)
-		requireText(t, strings.Join(strings.Fields(r.Stderr+r.Stdout), " "), spare.Name+":"+backupDir+", at revision", "Recovered: ")
+		requireText(t, r.Stderr+r.Stdout, spare.Name+":"+backupDir+", at revision", "Recovered: ")
 		kubectl(t, "-n till get configmap kept")
 	})
 }

@@ -32,9 +32,9 @@ func (s *scene) restoreBehindBastion(t *testing.T) {
 	require := func(args []string, texts ...string) {
 		t.Helper()
 		r := work.Must(t, slices.Concat([]string{plugin}, args, work.SSH())...)
-		unwrapped := strings.Join(strings.Fields(r.Stdout+r.Stderr), " ")
+		screen := unwrapped(r.Stdout + r.Stderr)
 		for _, text := range texts {
-			if !strings.Contains(unwrapped, text) {
+			if !strings.Contains(screen, text) {
 				t.Errorf("%s does not print %q:\n%s%s", args[0], text, r.Stdout, r.Stderr)
 			}
 		}

@@ -45,7 +45,7 @@ func (w walker) calmly(t *testing.T, line string) string {
 	for _, warning := range warningLabel.FindAllString(text, -1) {
 		t.Errorf("%s warns: %s", line, warning)
 	}
-	return strings.Join(strings.Fields(text), " ")
+	return unwrapped(text)
 }
 
 // plugin is calmly for a command of the plugin.

@@ -23,7 +23,7 @@ func TestChain(t *testing.T) {
 		r.awaitDiagnosis(t, cause)
 		result := r.work.Run(t, "bash", "-c", r.recoverCommand()+" --yes")
 		requireCode(t, 4, result)
-		if verdict, _, _ := strings.Cut(strings.Join(strings.Fields(result.Stdout), " "), ". "); !strings.Contains(verdict, cause) {
+		if verdict, _, _ := strings.Cut(unwrapped(result.Stdout), ". "); !strings.Contains(verdict, cause) {
 			t.Errorf("the screen does not begin with %q:\n%s", cause, result.Stdout)
 		}
 	}
@@ -111,7 +111,7 @@ func (e *etcdHosts) awaitVerdict(t *testing.T, text string) (screen string) {
 	t.Helper()
 	e.eventually(t, func(context.Context) error {
 		screen = e.cluster(t, e.hosts, "recover", "--dry-run").Stdout
-		if !strings.Contains(strings.Join(strings.Fields(screen), " "), text) {
+		if !strings.Contains(unwrapped(screen), text) {
 			return errors.New(screen)
 		}
 		return nil

@@ -202,11 +202,14 @@ var (
 func requireText(t *testing.T, output string, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
-		if !strings.Contains(strings.Join(strings.Fields(output), " "), text) {
+		if !strings.Contains(unwrapped(output), text) {
 			t.Errorf("no %q in\n%s", text, output)
 		}
 	}
 }
+
+// unwrapped returns text with single spaces between its words, so that a search does not depend on where its lines break.
+func unwrapped(text string) string { return strings.Join(strings.Fields(text), " ") }
 
 func withoutDirectory(t *testing.T, manifests map[string]string) map[string]string {
 	t.Helper()

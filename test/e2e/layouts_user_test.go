@@ -210,7 +210,7 @@ func (u *user) try(t *testing.T, r row) {
 
 	got := u.shell(t, u.node, line)
 	output := got.Stdout + got.Stderr
-	if text := u.expand(t, want.has); got.Code != want.code || !strings.Contains(strings.Join(strings.Fields(output), " "), text) {
+	if text := u.expand(t, want.has); got.Code != want.code || !strings.Contains(unwrapped(output), text) {
 		t.Errorf("ended with %d, want %d and %q", got.Code, want.code, text)
 	}
 	if got.Code != done && (len(errorLine.FindAllString(got.Stderr, -1)) != 1 || !strings.Contains(output, "hint: ")) {

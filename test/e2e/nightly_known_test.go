@@ -25,7 +25,7 @@ func TestNightlyBackupIsKnown(t *testing.T) {
 	output := func(command string) string {
 		text := r.work.Shell(t, plugin+command+" 2>&1 || echo exit $?").Stdout
 		t.Log(text)
-		return strings.Join(strings.Fields(text), " ")
+		return unwrapped(text)
 	}
 
 	kit.Must(t, s.objects.Set(t.Context(), "kept", "last-night"))

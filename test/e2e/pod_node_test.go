@@ -49,7 +49,7 @@ func TestPodFollowsLinks(t *testing.T) {
 		s.kubectl(t, "create", "-f", "/root/policy.yaml")
 		var status string
 		s.eventually(t, func(context.Context) error { // a new policy needs a moment
-			status = strings.Join(strings.Fields(work.Must(t, plugin, "status").Stdout), " ")
+			status = unwrapped(work.Must(t, plugin, "status").Stdout)
 			if !strings.Contains(status, "not visible in a confined helper pod") {
 				return errors.New(status)
 			}

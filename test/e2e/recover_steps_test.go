@@ -186,7 +186,7 @@ func (r *reader) awaitScreen(t *testing.T, text string) string {
 	var output string
 	r.eventually(t, func(context.Context) error {
 		output = r.work.Run(t, "bash", "-c", r.recoverCommand()+" --dry-run").Stdout
-		if !strings.Contains(strings.Join(strings.Fields(output), " "), text) {
+		if !strings.Contains(unwrapped(output), text) {
 			return errors.New(output)
 		}
 		return nil

@@ -88,7 +88,7 @@ func shellOf(work *lab.Workstation) func(etcdtest.T, string, ...string) string {
 func awaitStatus(t *testing.T, work *lab.Workstation, connection []string, text string) (status string) {
 	t.Helper()
 	kit.Must(t, lab.Eventually(t.Context(), 2*time.Minute, func(context.Context) error {
-		if status = work.Run(t, append([]string{plugin, "status"}, connection...)...).Stdout; !strings.Contains(status, text) {
+		if status = work.Run(t, append([]string{plugin, "status"}, connection...)...).Stdout; !strings.Contains(unwrapped(status), text) {
 			return errors.New(status)
 		}
 		return nil

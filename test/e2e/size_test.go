@@ -62,7 +62,7 @@ func TestSize(t *testing.T) {
 		if t.Log(growth); b.Requests > a.Requests+command.requests || b.Bytes > a.Bytes+command.perWorker*(many-few) || b.Memory > 256<<20 || b.Lines > 80 {
 			t.Errorf("the cost grows too fast: %s", growth)
 		}
-		if b.Code != command.code || !strings.Contains(strings.Join(strings.Fields(b.Stdout), " "), command.has) {
+		if b.Code != command.code || !strings.Contains(unwrapped(b.Stdout), command.has) {
 			t.Errorf("%s: exit code %d, want %d and %q:\n%s%s", command.line, b.Code, command.code, command.has, b.Stdout, b.Stderr)
 		}
 	}
@@ -70,7 +70,7 @@ func TestSize(t *testing.T) {
 	// No worker returns after the restore, and the old data shows why.
 	restored := c.Measure("restore s.db --yes SSH")
 	requireCode(t, done, restored.Result)
-	requireText(t, strings.Join(strings.Fields(restored.Stdout), " "), "already off or not ready before: "+large.Worker(1), "if the machines are gone: "+large.Worker(0))
+	requireText(t, restored.Stdout, "already off or not ready before: "+large.Worker(1), "if the machines are gone: "+large.Worker(0))
 	checked := c.Measure("check --wait 4s -o json SSH")
 	var report proof.Report
 	kit.Must(t, json.Unmarshal([]byte(checked.Stdout), &report))

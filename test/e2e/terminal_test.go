@@ -67,7 +67,7 @@ func confirmOnTerminal(t *testing.T, work *lab.Workstation, line, title string, 
 	t.Log("$", line)
 	p := work.StartOnTerminal(t, line)
 	p.Until(t, "[y/N]")
-	screen := strings.Join(strings.Fields(lastScreen(t, p.Said())), " ")
+	screen := unwrapped(lastScreen(t, p.Said()))
 	for _, pattern := range append(patterns, "Data loss: ", "Downtime: about ", "Rollback: ") {
 		if !regexp.MustCompile(pattern).MatchString(screen) {
 			t.Errorf("the screen does not match %q at the question", pattern)
