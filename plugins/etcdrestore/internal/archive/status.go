@@ -72,7 +72,8 @@ func (o *ArchiveStatusOptions) Run(ctx context.Context) error {
 		return err
 	}
 	s.hints = o.Hints()
-	s.target = o.Hints()
+	s.restoreHints = o.Hints()
+	s.restoreHints.Flags = o.Way(s.etcdLogins...)
 	s.estimate(s.URL, s.sample())
 	return cmp.Or(o.Print(o.Streams.Out, s), s.verdict(), s.undecided())
 }
@@ -134,6 +135,7 @@ func (onHosts) status(ctx context.Context, o *ArchiveStatusOptions) (*archiveSta
 	useRecords(plane, backups)
 	archive = archiveOf(plane)
 	archive.Backups = backups
+	archive.etcdLogins = o.EtcdLogins(plane)
 	archive.JobsUnknown = "the archivers are not pods, and systemd timers are not checked"
 	if slices.ContainsFunc(archive.Nodes, func(n archivers.Archiver) bool { return n.Pod }) {
 		archive.Jobs, archive.JobsUnknown = o.JobStates(ctx, plane)
@@ -186,9 +188,10 @@ type archiveStatus struct {
 	archiveOutlook
 	Backups []listedBackup `json:"backups,omitempty"` // the archive of the archivers first
 
-	target  hint.Target
-	hints   hint.Target
-	setLogs string // command for the log of a StatefulSet's archiver; "" for a control plane
+	hints        hint.Target
+	restoreHints hint.Target // hints, with etcdLogins
+	etcdLogins   []string    // of an external etcd that this command has not reached
+	setLogs      string      // command for the log of a StatefulSet's archiver; "" for a control plane
 }
 
 // archiveOf returns the state of the cluster's archive, or nil if there is no archiver.
@@ -261,7 +264,7 @@ func (a *archiveStatus) Words() string {
 		if b.Writer != nil && b.Writer.By == inventory.ByArchiver && len(a.Nodes) == 0 {
 			listFact(&p, "Archive:", "NOT ARCHIVING: no archiver runs. The last one wrote to "+b.Location)
 		}
-		b.describe(&p, a.Time, a.target, len(a.Nodes) == 0)
+		b.describe(&p, a.Time, a.restoreHints, len(a.Nodes) == 0)
 	}
 	return p.String()
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -31,6 +33,35 @@ func (o *ClusterOptions) Hints() hint.Target {
 		}
 	}
 	return t
+}
+
+// Logins returns the values of --ssh for other hosts. The user in the first --ssh is the guess for them, or else root.
+func (o *ClusterOptions) Logins(hosts ...string) (logins []string) {
+	prefix := "root@"
+	if len(o.SSH) > 0 {
+		prefix = ""
+		if user, _, found := strings.Cut(strings.TrimPrefix(o.SSH[0], "ssh://"), "@"); found {
+			prefix = user + "@"
+		}
+	}
+
+	for _, host := range hosts {
+		logins = append(logins, prefix+host)
+	}
+	return logins
+}
+
+// EtcdLogins returns the values of --ssh that a restore needs if the survey has not reached the hosts of an external etcd.
+func (o *ClusterOptions) EtcdLogins(plane *topology.ControlPlane) []string {
+	if plane.Verdict.State != topology.StateExternal {
+		return nil
+	}
+	for _, a := range plane.Decision().Actions {
+		if a.Is(decision.Ask) {
+			return o.Logins(strings.Fields(a.Arg)...)
+		}
+	}
+	return nil
 }
 
 // Unconnected returns the target for a command that takes no flags from this one.

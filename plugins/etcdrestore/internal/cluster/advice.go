@@ -198,10 +198,7 @@ func (o advice) askHosts(plane *topology.ControlPlane, s topology.Step) string {
 		}
 		return o.look(o.overSSH(&others, hosts...))
 	}
-	for i := range hosts {
-		hosts[i] = userOf(o.ClusterOptions) + hosts[i]
-	}
-	return o.status(plane, hosts...)
+	return o.status(plane, o.Logins(hosts...)...)
 }
 
 // login returns the command that shows why a node cannot be asked, or "" if only --ssh-sudo is missing.
@@ -368,7 +365,7 @@ func (o advice) Rejoin(plane *topology.ControlPlane, name string) string {
 	case plane.Node(name).Host != "": // it is this machine
 		return text
 	}
-	return rejoin.Via(o.Way(userOf(o.ClusterOptions) + host)).For(o)
+	return rejoin.Via(o.Way(o.Logins(host)...)).For(o)
 }
 
 // hostOf returns the host of a node: its name in the transport, or else the host in its peer URL.
@@ -389,17 +386,6 @@ func hostOf(plane *topology.ControlPlane, name string) string {
 		return ""
 	}
 	return u.Hostname()
-}
-
-// userOf returns the user in the first --ssh, as a guess for other hosts.
-func userOf(o *cli.ClusterOptions) string {
-	if len(o.SSH) > 0 {
-		if user, _, found := strings.Cut(strings.TrimPrefix(o.SSH[0], "ssh://"), "@"); found {
-			return user + "@"
-		}
-		return ""
-	}
-	return "root@"
 }
 
 // withHosts adds the hosts of these nodes, because a node that was not reached is only known by its

@@ -18,7 +18,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/save"
-	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot/savefile"
@@ -226,14 +225,8 @@ func (o onHosts) afterSave(plane *topology.ControlPlane, file string) string {
 		return results.SafeCopy(file)
 	}
 
-	for _, a := range plane.Decision().Actions {
-		if a.Is(decision.Ask) && plane.Verdict.State == topology.StateExternal { // a restore needs the hosts of etcd
-			hosts := strings.Fields(a.Arg)
-			for i := range hosts {
-				hosts[i] = userOf(o.ClusterOptions) + hosts[i]
-			}
-			return hint.Plugin("restore", file).Via(o.Way(hosts...)).For(o)
-		}
+	if hosts := o.EtcdLogins(plane); len(hosts) > 0 {
+		return hint.Plugin("restore", file).Via(o.Way(hosts...)).For(o)
 	}
 
 	restore := hint.Plugin("restore", file)
