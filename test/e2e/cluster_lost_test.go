@@ -39,6 +39,7 @@ func TestStagingLosesPower(t *testing.T) {
 	f := setUpFleet(t, lab.Options{Nodes: 3, Systemd: true})
 	f.save(t)
 	f.lose(t)
+	f.node.Shell(t, `mount --bind /dev/null "$(command -v systemd-run)"`) // until the reboot; a job in its own unit cannot be held
 	hold := f.node.HoldSSH(t, "intent:stage/data")
 	p := f.start(t, f.overSSH("restore", f.work.Path(fromCP1), "--yes")...)
 	hold.Wait(t)
