@@ -266,7 +266,8 @@ func baseAsDatabase(ctx context.Context, cfg Config) string {
 func (e *election) checkFiltered(ctx context.Context) error {
 	w := e.winner
 	hasFounder := len(w.log.ConfChanges) > 0 && w.log.ConfChanges[0].GetIndex() == 1
-	if w.db != "" || hasFounder {
+	damaged := w.pieces[0].Damage != nil // the first entries and the writes may be in the unreadable part
+	if w.db != "" || hasFounder || damaged {
 		return nil
 	}
 

@@ -349,6 +349,26 @@ func TestRenamedFiles(t *testing.T) {
 	})
 }
 
+// TestDamagedLogIsNotFiltered has a WAL whose first entries are unreadable, so it shows no members and no writes either. The
+// pages of the database still have keys.
+func TestDamagedLogIsNotFiltered(t *testing.T) {
+	t.Parallel()
+	dir := alone(5, 5).make(t)
+	path, wal := segment(t, dir, 0)
+	copy(wal[100:end(wal)], bytes.Repeat([]byte{0xaa}, len(wal)))
+	overwrite(t, path, wal)
+
+	db, err := os.ReadFile(datadir.DBPath(dir))
+	kit.Must(t, err)
+	clear(db[:2*pageSize])
+	overwrite(t, datadir.DBPath(dir), db)
+
+	_, saved := salvaged(t, Config{Sources: sources(dir), Tail: TailInclude, AllowPartial: true, AllowDataLoss: true})
+	if len(keys(t, saved)) == 0 {
+		t.Error("the result has no keys")
+	}
+}
+
 // TestFilteredLog has a WAL as etcdctl backup leaves it: without members and writes. A new cluster without writes is no error.
 func TestFilteredLog(t *testing.T) {
 	t.Parallel()
