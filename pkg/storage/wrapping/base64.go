@@ -98,7 +98,7 @@ func base64Layer(start int) layer {
 	}
 	return layer{name: "base64", filter: filter, open: func(r *Reader, in *lookahead) (io.Reader, error) {
 		in.skip(start)
-		return &fromBase64{owner: r, in: in, first: sample(in.peek(base64Sample))}, nil
+		return &fromBase64{owner: r, in: in, outer: slices.Clone(r.layers), first: sample(in.peek(base64Sample))}, nil
 	}}
 }
 
@@ -106,10 +106,11 @@ func base64Layer(start int) layer {
 type fromBase64 struct {
 	owner   *Reader
 	in      *lookahead
-	first   []byte // the beginning of the content
-	digits  []byte // not decoded yet
-	decoded []byte // not returned yet
-	err     error  // once the base64 has ended
+	outer   []layer // around the base64
+	first   []byte  // the beginning of the content
+	digits  []byte  // not decoded yet
+	decoded []byte  // not returned yet
+	err     error   // once the base64 has ended
 }
 
 func (b *fromBase64) Read(p []byte) (int, error) {
@@ -149,12 +150,21 @@ func (b *fromBase64) finish() error {
 	}
 	if word := base64Word.FindIndex(rest); word != nil && !sameBeginning(sample(rest[word[0]:]), b.first) {
 		b.owner.inPieces = hint.New(fmt.Errorf("%w as it is: %s has several pieces of base64, and the first one is not a complete snapshot", ErrWrongFile, b.owner.name),
-			"decode all pieces of the snapshot into one file, and give that file")
+			"%s", b.joinPieces(rest))
 	}
 	if _, err := io.CopyN(io.Discard, b.in, MaxExtra); err != nil {
 		return err
 	}
 	return io.EOF
+}
+
+// joinPieces returns the advice for a file with several pieces. rest is the text after the first one.
+func (b *fromBase64) joinPieces(rest []byte) string {
+	if !bytes.Contains(rest, []byte(`"blob":`)) {
+		return "decode all pieces of the snapshot into one file, and give that file"
+	}
+	const blobs = `sed -n 's/.*"blob": *"\([^"]*\)".*/\1/p' | base64 -d`
+	return "it is an answer of etcd's HTTP gateway, so decode it: " + recipe(b.owner.name, b.outer, blobs, ".db")
 }
 
 func sameBeginning(a, b []byte) bool {

@@ -5,9 +5,11 @@ import (
 	"compress/gzip"
 	"crypto/sha256"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -60,6 +62,34 @@ func gzipped(t testing.TB, b []byte) []byte {
 	_, err := w.Write(b)
 	kit.Must(t, err, w.Close())
 	return out.Bytes()
+}
+
+// The HTTP gateway sends one line of JSON for each 32 KiB. That is another format, and the hint's command decodes it.
+func TestAnswerOfGateway(t *testing.T) {
+	original := snapshotWith(t, bytes.Repeat([]byte("v"), 100_000))
+	var answer []byte
+	for piece := range slices.Chunk(original, 32<<10) {
+		answer = fmt.Appendf(answer, `{"result":{"blob":%q,"version":"3.7.0"}}`+"\n", base64.StdEncoding.EncodeToString(piece))
+	}
+
+	for name, file := range map[string][]byte{"plain": answer, "compressed": gzipped(t, answer)} {
+		t.Run(name, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			kit.Must(t, os.WriteFile("file", file, 0o600))
+			_, err := unwrap(file)
+			_, command, found := strings.Cut(hint.Of(err), "decode it: ")
+			if !errors.Is(err, wrapping.ErrWrongFile) || !found {
+				t.Fatalf("%v, with the hint %q", err, hint.Of(err))
+			}
+
+			kit.Must(t, exec.CommandContext(t.Context(), "sh", "-c", command).Run())
+			decoded, err := os.ReadFile("file.db")
+			kit.Must(t, err)
+			if !bytes.Equal(decoded, original) {
+				t.Errorf("%s has written %d bytes that are not the snapshot", command, len(decoded))
+			}
+		})
+	}
 }
 
 // A database that begins with a long text from Windows has not passed through a terminal. Small ones have their few line
