@@ -9,9 +9,9 @@ import (
 func AddLossFlags(fs *pflag.FlagSet, allowPartial, allowDataLoss *bool, condition string) {
 	const inRecover = "; recover has --accept loss for both"
 	fs.BoolVar(allowPartial, "allow-partial", false,
-		condition+"accept a damaged WAL, up to the damage. A result that is called partial needs --allow-data-loss"+inRecover)
+		condition+"accept a damaged WAL, up to the damage. A database that cannot be repaired completely needs --allow-data-loss"+inRecover)
 	fs.BoolVar(allowDataLoss, "allow-data-loss", false,
-		condition+"accept a partial result, from a database that cannot be repaired completely or may have been replaced. A damaged WAL needs --allow-partial"+inRecover)
+		condition+"accept lost data, from a database that cannot be repaired completely or may have been replaced. A damaged WAL needs --allow-partial"+inRecover)
 }
 
 // otherLossFlag returns a hint if the user has typed a flag with which only other commands accept lost data, or else "".

@@ -110,7 +110,7 @@ func (o *RunOptions) AddFlags(fs *pflag.FlagSet) {
 	o.PlanOptions.AddFlags(fs)
 	cli.RestoreFlags.Add(fs, &o.Settings)
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
-	fs.StringVar(&o.DryRun, "dry-run", dryRunNone, "`MODE`: server (run all checks on all nodes) or client (only make the plan); nothing is changed")
+	fs.StringVar(&o.DryRun, "dry-run", dryRunNone, "change nothing. Without a value, or with the `MODE` server, run all checks on all nodes; with client, only make the plan")
 	fs.Lookup("dry-run").NoOptDefVal = dryRunServer
 	fs.StringArrayVar(&o.Hooks, "hook", nil, "run a command here before or after a phase, as `PHASE=CMD` (repeatable)")
 }
