@@ -22,7 +22,7 @@ func localPaths() []string {
 	return []string{
 		"pkg/link/nodeprogram", "pkg/bucket/internal/s3", "pkg/base/durable",
 		"pkg/snapshot", "pkg/storage/datadir", "plugins/internal/archivecmd", "pkg/snapshot/savefile",
-		"pkg/run/noderebuild.inCopy", "pkg/run/noderebuild.Plan.missingFor", "pkg/run/noderestore.Decide", "pkg/host/staticpod.Read", "pkg/host/staticpod.File.isNamed",
+		"pkg/run/noderebuild.inCopy", "pkg/run/noderebuild.Plan.missingFor", "pkg/run/noderestore.Decide", "pkg/host/staticpod.Cache.Read", "pkg/host/staticpod.File.isNamed",
 		"pkg/base/disk", "pkg/base/scratch", "pkg/archive.Archive.cachePath", "pkg/link/ssh.link",
 		cli + "ClusterOptions.wrongKubeconfig", cli + "Options.OpenHosts", cli + "hostsFile", cli + "Options.noKubeconfig", cli + "Machine", cli + "inNode",
 		cli + "source", cli + "localPath",
