@@ -5,11 +5,13 @@ package main
 import (
 	"os"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/headroom"
 	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore"
 )
 
 func main() {
+	headroom.Keep()
 	ctx := task.SignalContext()
 	os.Exit(etcdrestore.Run(ctx, etcdrestore.Streams{In: os.Stdin, Out: os.Stdout, ErrOut: os.Stderr}, os.Args[1:]))
 }
