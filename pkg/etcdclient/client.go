@@ -194,10 +194,11 @@ func (c *Client) short(ctx context.Context) (context.Context, context.CancelFunc
 // callTimeout returns the timeout for one short request, including the connection.
 func (c Config) callTimeout() time.Duration { return c.DialTimeout + c.RequestTimeout }
 
-// retries returns the delays between attempts to connect. With gRPC's defaults, they grow to two minutes,
+// retries returns the delays between attempts to connect. With gRPC's defaults, they grow from one second to two minutes,
 // even if the member is available again.
 func retries() backoff.Config {
 	b := backoff.DefaultConfig
+	b.BaseDelay = 100 * time.Millisecond
 	b.MaxDelay = 3 * time.Second
 	return b
 }
