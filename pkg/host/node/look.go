@@ -73,6 +73,21 @@ func LookRole(ctx context.Context, cfg Config) layout.Role {
 	return l.facts.Role()
 }
 
+// LookKubelet returns the kubelet of the node, and its client certificate. It is faster than Look.
+func LookKubelet(ctx context.Context, cfg Config) (Kubelet, Certificate) {
+	l := newInspector(cfg)
+	f := l.facts
+	l.node = l.node.Read()
+	f.Setup = l.node.Setup()
+	f.Kubelet.Config, f.Kubelet.ConfigErr = l.node.Kubelet()
+	f.Kubelet.State, f.Kubelet.Err = l.kubelet(ctx)
+
+	files := l.node.Certificates()
+	f.Certificates = l.certificates(files[len(files)-1:])
+	f.Kubelet.FormerHostname = l.formerHostname()
+	return f.Kubelet, f.Certificates[0]
+}
+
 func newInspector(cfg Config) *inspector {
 	l := &inspector{cfg: cfg, node: cfg.Root, facts: &Facts{Time: cfg.Now, Root: os.Geteuid() == 0}}
 	if l.facts.Time.IsZero() {

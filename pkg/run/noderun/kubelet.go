@@ -24,11 +24,9 @@ func (m *Machine) WakeKubelet(ctx context.Context) error {
 		return nil
 	}
 
-	facts := node.Look(ctx, node.Config{})
-	invalid := slices.ContainsFunc(facts.Certificates, func(c node.Certificate) bool {
-		return c.Name == "kubelet-client" && (c.Err != nil || c.Bad != nil)
-	})
-	if k := facts.Kubelet; invalid || k.Err != nil || k.State.Healthy != nil || k.FormerHostname != "" {
+	k, certificate := node.LookKubelet(ctx, node.Config{})
+	invalid := certificate.Err != nil || certificate.Bad != nil
+	if invalid || k.Err != nil || k.State.Healthy != nil || k.FormerHostname != "" {
 		return nil
 	}
 
