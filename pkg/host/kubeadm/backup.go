@@ -129,8 +129,8 @@ func (f *BackupFiles) hasAuthority(server *staticpod.Manifest) bool {
 }
 
 // isAlsoAtDefault reports whether the node has another certificatesDir, but the same CAs in the default one, as through
-// kubespray's link. Earlier versions have made complete backups of such a node, with the default places. The digest must
-// still match these backups.
+// kubespray's link. A stored backup of such a node may name the default places, and is complete. The digest must
+// match it.
 func (f *BackupFiles) isAlsoAtDefault() bool {
 	if f.places.Certificates == nodesetup.DefaultCertificates {
 		return false
