@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"k8s.io/client-go/rest"
 
+	"github.com/etcd-restore/etcd-restore/test/bench/cputime"
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 	"github.com/etcd-restore/etcd-restore/test/e2e/probe"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
@@ -28,6 +29,7 @@ type cluster struct {
 	node     *lab.Node          // the first node
 	ready    []*probe.Readiness // of the API server of each node
 	work     *lab.Workstation
+	meter    *cputime.Meter
 	objects  *probe.Objects   // through the load balancer
 	direct   []*probe.Objects // through the API server of each node
 	image    string           // for pods that do nothing
@@ -44,7 +46,7 @@ func setUp(t etcdtest.T, nodes int, plugin, peer, logs string) *cluster {
 	l := lab.Up(t, lab.Options{Nodes: nodes, Systemd: true, Quota: 8 << 30, Programs: programs})
 	c := &cluster{
 		t: t, lab: l, nodes: l.Nodes(), node: l.Node(1), balancer: l.Address(t, 1), work: l.Workstation(t, programs),
-		peer: peer, logs: logs, logName: "setup",
+		peer: peer, logs: logs, logName: "setup", meter: cputime.Start(t),
 	}
 	for _, n := range c.nodes {
 		ready, err := probe.Watch(t.Context(), c.config(n.Address(t)))

@@ -17,6 +17,7 @@ type measurement struct {
 	api        time.Duration // until the client has read the cluster's data
 	none, some time.Duration // no API server was ready; at least one was not ready
 	tail       time.Duration // from the moment at which all API servers were ready until the last command had ended
+	processor  time.Duration // of the plugin, on the workstation and the nodes
 }
 
 // part is a command.
@@ -30,19 +31,21 @@ type part struct {
 func (c *cluster) measure(r row) measurement {
 	before := c.prepare(r.state)
 	c.parts = nil
+	c.meter.Take()
 	if r.readOnly {
 		r.repair(c)
 		if r.end != nil {
 			r.end(c)
 		}
 		c.settle()
-		return measurement{parts: c.parts, whole: c.parts[0].took}
+		return measurement{parts: c.parts, whole: c.parts[0].took, processor: c.meter.Take()}
 	}
 	began := time.Now()
 	c.log("the repair begins at " + began.UTC().Format(time.RFC3339Nano))
 	seen, ended := c.repairWithClient(r, before.marker)
 	m := measurement{parts: c.parts, whole: seen.back.Sub(began), api: seen.api.Sub(began)}
 	c.settle()
+	m.processor = c.meter.Take()
 	m.none, m.some = probe.Outage(began, c.ready...)
 	m.tail = ended.Sub(probe.AllReady(began, c.ready...))
 	for i, ready := range c.ready {
@@ -97,6 +100,9 @@ func (m measurement) String() string {
 	var details []string
 	if m.api > 0 {
 		details = append(details, fmt.Sprintf("API@%.1f", m.api.Seconds()))
+	}
+	if m.processor > 0 {
+		details = append(details, fmt.Sprintf("processor %.1f", m.processor.Seconds()))
 	}
 	for _, p := range m.parts {
 		details = append(details, fmt.Sprintf("%s: %s exit@%.1f", p.name, timeline.Phases(p.output), p.took.Seconds()))

@@ -39,12 +39,13 @@ func (r *results) add(name string, m measurement) {
 // figure selects one time of a measurement.
 type figure func(measurement) time.Duration
 
-func whole(m measurement) time.Duration    { return m.whole }
-func api(m measurement) time.Duration      { return m.api }
-func none(m measurement) time.Duration     { return m.none }
-func some(m measurement) time.Duration     { return m.some }
-func tail(m measurement) time.Duration     { return m.tail }
-func lastPart(m measurement) time.Duration { return m.parts[len(m.parts)-1].took }
+func whole(m measurement) time.Duration     { return m.whole }
+func api(m measurement) time.Duration       { return m.api }
+func none(m measurement) time.Duration      { return m.none }
+func some(m measurement) time.Duration      { return m.some }
+func tail(m measurement) time.Duration      { return m.tail }
+func processor(m measurement) time.Duration { return m.processor }
+func lastPart(m measurement) time.Duration  { return m.parts[len(m.parts)-1].took }
 
 // stopped returns when the old pods were gone, from the start of the first command.
 func stopped(m measurement) time.Duration {
@@ -75,7 +76,7 @@ func (r *results) seconds(name string, of figure) float64 {
 
 // printMedians prints a table with all rows.
 func (r *results) printMedians() {
-	fmt.Print("\n| row | rounds | seconds | ratio to the script | until the old pods are gone | until the API serves | no API server ready | not all ready |\n|---|---|---|---|---|---|---|---|\n")
+	fmt.Print("\n| row | rounds | seconds | ratio to the script | until the old pods are gone | until the API serves | no API server ready | not all ready | processor seconds of the plugin |\n|---|---|---|---|---|---|---|---|---|\n")
 	for _, name := range r.names {
 		all := r.sorted(name, whole)
 		median := r.seconds(name, whole)
@@ -83,8 +84,9 @@ func (r *results) printMedians() {
 		if against := path.Dir(name) + "/script"; r.rounds[against] != nil {
 			ratio = fmt.Sprintf("%.2f", median/r.seconds(against, whole))
 		}
-		fmt.Printf("| %s | %d | %.1f (%.1f–%.1f) | %s | %.1f | %.1f | %.1f | %.1f |\n",
-			name, len(all), median, all[0], all[len(all)-1], ratio, r.seconds(name, stopped), r.seconds(name, api), r.seconds(name, none), r.seconds(name, some))
+		fmt.Printf("| %s | %d | %.1f (%.1f–%.1f) | %s | %.1f | %.1f | %.1f | %.1f | %.1f |\n",
+			name, len(all), median, all[0], all[len(all)-1], ratio, r.seconds(name, stopped), r.seconds(name, api), r.seconds(name, none), r.seconds(name, some),
+			r.seconds(name, processor))
 	}
 }
 

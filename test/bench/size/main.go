@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/test/bench/cputime"
 	"github.com/etcd-restore/etcd-restore/test/bench/timeline"
 	"github.com/etcd-restore/etcd-restore/test/e2e/large"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
@@ -40,8 +41,8 @@ func main() {
 		c := large.Up(t, map[string]string{large.Plugin: filepath.Join(*bin, large.Plugin), snapshotx: filepath.Join(*bin, snapshotx)})
 		c.Work.Must(t, "ln", "-s", etcdtest.Binary(t, etcdtest.V37, "etcd"), "bin/etcd") // for archive drill
 		c.Grow(*workers)
-		fmt.Printf("| %d workers, %d pods | exit code | seconds | requests | MB | MiB of memory | lines | hashes |\n|---|---|---|---|---|---|---|---|\n", *workers, *workers*large.PodsPerWorker)
-		b := benchmark{Cluster: c, t: t, only: only}
+		fmt.Printf("| %d workers, %d pods | exit code | seconds | processor seconds | requests | MB | MiB of memory | lines | hashes |\n|---|---|---|---|---|---|---|---|---|\n", *workers, *workers*large.PodsPerWorker)
+		b := benchmark{Cluster: c, t: t, only: only, meter: cputime.Start(t)}
 		b.run()
 	})
 	stop()
@@ -71,6 +72,7 @@ type benchmark struct {
 	*large.Cluster
 	t        etcdtest.T
 	only     *regexp.Regexp
+	meter    *cputime.Meter
 	restored string // ID of the last restore
 }
 
@@ -119,11 +121,12 @@ func (b *benchmark) each(lines ...string) {
 }
 
 func (b *benchmark) print(line string) {
+	b.meter.Take()
 	c := b.Measure(strings.Replace(line, "RUN", b.restored, 1))
 	if _, rest, found := strings.Cut(c.Stdout, "Restored: run "); found {
 		b.restored, _, _ = strings.Cut(rest, " ")
 	}
 	b.t.Logf("$ %s\n%.6000s%.6000s", line, c.Stdout, c.Stderr)
-	fmt.Printf("| `%s` | %d | %.1f | %d | %.2f | %d | %d | %d |\n",
-		strings.TrimSuffix(line, key), c.Code, c.Took.Seconds(), c.Requests, float64(c.Bytes)/1e6, c.Memory>>20, c.Lines, c.Hashes)
+	fmt.Printf("| `%s` | %d | %.1f | %.2f | %d | %.2f | %d | %d | %d |\n",
+		strings.TrimSuffix(line, key), c.Code, c.Took.Seconds(), b.meter.Take().Seconds(), c.Requests, float64(c.Bytes)/1e6, c.Memory>>20, c.Lines, c.Hashes)
 }
