@@ -2,14 +2,10 @@ package clusterrestore
 
 import (
 	"context"
-	"errors"
-	"os"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
@@ -34,7 +30,7 @@ func (o Options) spell(c hint.Command) string {
 }
 
 // Progress receives the progress of the nodes. Its methods are called one at a time, except
-// for Sent, which may be called at any time.
+// for Sent and Warn, which may be called at any time.
 type Progress interface {
 	transport.Progress
 	Phase(name string)      // called when a phase of the whole restore begins: upload, stage, go, ...
@@ -94,75 +90,4 @@ func (d *driver) fire(ctx context.Context, when string) error {
 	}
 	d.fired[when] = true
 	return d.Hooks.Fire(ctx, when)
-}
-
-// upload sends the snapshot and the nodes' plans to the nodes, and creates the jobs with the paths on the nodes. Nodes
-// without an etcd do not get the snapshot.
-func (d *driver) upload(ctx context.Context, p *Plan, source fleet.UploadSource) error {
-	d.Progress.Phase("upload")
-	temp, err := scratch.New("")
-	if err != nil {
-		return err
-	}
-	defer temp.Discard()
-
-	var reading sync.WaitGroup
-	defer reading.Wait()
-	reading.Go(func() { d.release = p.leaseRelease(ctx) })
-
-	paths, err := fleet.Distribute(ctx, p.receivers(), source, fleet.DistributeOptions{
-		Address: p.address, Progress: d.Progress, Warn: d.Progress.Warn,
-	})
-	if err != nil {
-		return err
-	}
-
-	var mu sync.Mutex
-	failed := each(d.names, func(name string) (err error) {
-		plan, err := d.writePlan(ctx, p, name, temp)
-		if err != nil {
-			return err
-		}
-
-		plan.Urgent = p.Urgent
-		job := nodeapi.Restore{Snapshot: paths[name], Ignore: p.Request.Ignore, Settings: d.Settings}
-		if job.Plan, err = transport.Send(ctx, d.nodes[name], plan, nil); err != nil {
-			return err
-		}
-
-		mu.Lock()
-		defer mu.Unlock()
-		d.jobs[name] = job.Job(jobName(d.run))
-		d.checks[name] = nodeapi.PlanRequest{Plan: job.Plan, Snapshot: job.Snapshot, Ignore: p.Request.Ignore}
-		return nil
-	})
-	return errors.Join(inOrder(failed)...)
-}
-
-// receivers returns the nodes that need the snapshot.
-func (p *Plan) receivers() Nodes {
-	nodes := Nodes{}
-	for _, name := range p.Names() {
-		if p.hasEtcd(name) || p.Decision.Downgrade != "" { // the snapshot also shows the old manifests
-			nodes[name] = p.Members[name]
-		}
-	}
-	return nodes
-}
-
-// writePlan writes the plan of a node to a temporary file, for transport.Send.
-func (d *driver) writePlan(ctx context.Context, p *Plan, name string, dir *scratch.Dir) (transport.File, error) {
-	text, err := p.node(name).Encode()
-	if err != nil {
-		return transport.File{}, err
-	}
-	f, err := os.CreateTemp(dir.Path, "plan-") // not named after the node, because its name may be invalid in a path
-	if err != nil {
-		return transport.File{}, err
-	}
-	_, err = f.Write(text)
-	if err := errors.Join(err, f.Close()); err != nil {
-		return transport.File{}, err
-	}
-	return transport.OpenFile(ctx, f.Name())
 }

@@ -50,7 +50,7 @@ func (p *Plan) Run(ctx context.Context, o Options) (*Result, error) {
 	return d.watch(ctx)
 }
 
-// stopsFirst reports whether the nodes stop their control planes while they write the new data. That is only done if it takes
+// stopsFirst reports whether the nodes stop their control planes while they get and write the new data. That is only done if it takes
 // nothing from any client, and if the nodes can still get the signal to continue.
 func (p *Plan) stopsFirst() bool {
 	if !p.Urgent || p.Decision.Replaces() {
@@ -71,7 +71,13 @@ func (d *driver) prepare(ctx, watching context.Context, p *Plan, source fleet.Up
 	if err := d.fire(ctx, "before-stage"); err != nil {
 		return err
 	}
-	if err := d.upload(ctx, p, source); err != nil {
+
+	upload := d.beginUpload(ctx, p, source)
+	defer upload.stop()
+	if err := upload.awaitJobs(); err != nil {
+		return err
+	}
+	if err := d.sendPlans(ctx, p, source.File); err != nil {
 		return err
 	}
 
@@ -91,8 +97,8 @@ func (d *driver) prepare(ctx, watching context.Context, p *Plan, source fleet.Up
 		return errors.Join(inOrder(failed)...)
 	}
 
-	if err := d.Until(ctx, d.staged); err != nil {
-		return d.explainStaging(ctx, err)
+	if err := d.awaitStaged(ctx, upload); err != nil {
+		return err
 	}
 
 	d.tellRelease(ctx, d.dueRelease()) // before the API servers stop, through which the nodes may be reached
@@ -100,6 +106,22 @@ func (d *driver) prepare(ctx, watching context.Context, p *Plan, source fleet.Up
 		return err
 	}
 	return d.fire(ctx, "before-stop")
+}
+
+// awaitStaged waits until the upload has ended, and all nodes are waiting for the signal to continue.
+func (d *driver) awaitStaged(ctx context.Context, u *upload) error {
+	var uploadErr error
+	err := d.Until(ctx, func() (uploaded bool, _ error) {
+		if uploaded, uploadErr = u.ended(); uploadErr != nil {
+			return false, uploadErr
+		}
+		staged, err := d.staged()
+		return staged && uploaded, err
+	})
+	if err == nil || uploadErr != nil {
+		return err
+	}
+	return d.explainStaging(ctx, err)
 }
 
 // explainStaging asks the nodes why staging has failed with err. It returns err if they know no better cause.
@@ -123,7 +145,11 @@ func (d *driver) failedCheck(ctx context.Context) error {
 		return nil
 	}
 	name := d.names[at]
-	if _, err := nodeapi.On(d.nodes[name]).Plan(ctx, d.checks[name]); errors.As(err, new(*transport.ExitError)) {
+	request := d.checks[name]
+	if d.StopFirst { // the job has not read the snapshot, which may be missing
+		request.Snapshot = ""
+	}
+	if _, err := nodeapi.On(d.nodes[name]).Plan(ctx, request); errors.As(err, new(*transport.ExitError)) {
 		return err
 	}
 	return nil

@@ -21,6 +21,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/test/bench/fixture"
 	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -63,6 +64,9 @@ type node struct {
 
 	checks    int           // number of commands node plan FILE
 	tellDelay time.Duration // from a signal until the answer
+
+	// receive replaces the answer to node receive for the snapshot; nil: the node has it already.
+	receive func() (transport.Arrived, error)
 
 	lowPriority bool // it has received a file that was not urgent
 }
@@ -355,6 +359,10 @@ func (n *node) Run(ctx context.Context, c transport.Command) error {
 			n.files++
 			n.lowPriority = n.lowPriority || !slices.Contains(args, "--urgent")
 		})
+		if isSnapshot := snapshot.HasTrailer(number(args[3])); isSnapshot && n.receive != nil {
+			arrived, err := n.receive()
+			return errors.Join(err, n.say(c, arrived))
+		}
 		return n.say(c, transport.Arrived{Path: "/uploads/" + args[5], Have: number(args[3]), Complete: true})
 	case "node plan":
 		if args[2] == "-" {

@@ -28,6 +28,7 @@ type DistributeOptions struct {
 	Address  func(transport.Node) string
 	Progress transport.Progress // receives the names by which Distribute knows the nodes
 	Warn     func(error)        // receives the reason why a node needs the workstation's link; one call at a time
+	Passing  func()             // is called once if a node has the file, before the others get it from there
 }
 
 // Distribute brings the file to the nodes, and returns its path on each of them.
@@ -48,7 +49,7 @@ func Distribute(ctx context.Context, nodes map[string]transport.Node, s UploadSo
 
 // isImported reports whether the file is on a node, under the name that an upload would get.
 func (s UploadSource) isImported() bool {
-	return s.Node != nil && strings.HasSuffix(s.File.Path, "/"+s.File.SHA256+".db")
+	return s.Node != nil && strings.HasSuffix(s.File.Path, "/"+s.File.StoredName())
 }
 
 // explain names the sending node instead of the receivers if its own copy is damaged.
@@ -157,6 +158,9 @@ func (d *distribution) upload(ctx context.Context, r *receiver) (err error) {
 
 // pass lets the nodes get the file from the holder, whose address is host. If a node cannot, pass uploads the rest.
 func (d *distribution) pass(ctx context.Context, holder UploadSource, host string, all []*receiver) error {
+	if d.Passing != nil {
+		d.Passing()
+	}
 	return eachLacking(all, func(r *receiver) (err error) {
 		r.path, err = transport.Pass(ctx, holder.Node, host, r.node, holder.File, r)
 		if err == nil || ctx.Err() != nil || errors.Is(err, transport.ErrConnection) || errors.Is(err, durable.ErrNoSpace) {

@@ -19,7 +19,7 @@ func (s *Store) Import(ctx context.Context, f transport.File, hashed bool) (stri
 		return "", err
 	}
 
-	name := f.SHA256 + ".db"
+	name := f.StoredName()
 	part, err := s.openPart(ctx, name+".part")
 	if err != nil {
 		return "", err

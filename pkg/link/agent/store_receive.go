@@ -28,7 +28,7 @@ func (s *Store) Receive(ctx context.Context, f transport.File, in io.Reader, rep
 		return err
 	}
 
-	name := f.SHA256 + ".db"
+	name := f.StoredName()
 	part, err := s.openPart(ctx, name+".part")
 	if err != nil {
 		return err

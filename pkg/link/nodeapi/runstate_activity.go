@@ -20,6 +20,7 @@ func ActivityOf(step string) Activity {
 		"stage/keep-manifests":        {false, "copying the manifests"},
 		"stage/replacements":          {false, "preparing the old manifests"},
 		"stage/halt":                  {false, "disabling the control plane"},
+		"stage/snapshot":              {true, "the snapshot to arrive"},
 		"stage/data":                  {false, "writing the new data"},
 		"stage/go":                    {true, "all nodes to be prepared"},
 		"stop/manifests":              {false, "disabling the control plane"},

@@ -95,6 +95,9 @@ func (f File) Check() error {
 	return nil
 }
 
+// StoredName returns the name of the complete file among the uploads of a node.
+func (f File) StoredName() string { return f.SHA256 + ".db" }
+
 // Digest reads to the end, and returns the SHA-256 in hex and the number of bytes.
 func Digest(ctx context.Context, r io.Reader) (string, int64, error) {
 	hash := sha256.New()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 	"time"
@@ -23,32 +24,58 @@ var (
 	ErrHeld = errors.New("this node received no signal to continue")
 	// ErrToldBack is returned if a run receives the signal to abort.
 	ErrToldBack = reason.New(reason.AbortedOnRequest, "received the signal to abort the restore")
+
+	errNoSnapshot = errors.New("the snapshot has not arrived")
+	errUnchecked  = errors.New("the restore was interrupted before it had checked the snapshot")
 )
 
-// signalInterval is the interval at which a run checks for signals.
-const signalInterval = 100 * time.Millisecond
+const (
+	signalInterval = 100 * time.Millisecond // at which a working run checks for signals
+	holdInterval   = 20 * time.Millisecond  // at which a run checks whether it can continue; the cluster may be down meanwhile
+)
 
-// awaitGo waits for journal.Go, which is sent when all nodes have staged. The time limit begins when the step first
-// began, even if the process was restarted since then.
+// awaitGo waits for journal.Go, which is sent when all nodes have staged.
 func (m *machine) awaitGo(ctx context.Context) error {
-	hold := time.Duration(m.plan.HoldSeconds) * time.Second
-	end := m.firstBegun(StepGo).Add(hold)
-	for {
-		received, err := m.Run.Told(journal.Go)
-		if err != nil {
-			return err
+	return m.hold(ctx, StepGo, ErrHeld, func() (bool, error) { return m.Run.Told(journal.Go) })
+}
+
+// awaitSnapshot waits until the snapshot has its name, which an upload only gets when it is complete, and checks it. The
+// checks need the facts from before the control plane was disabled, so another process cannot repeat them.
+func (m *machine) awaitSnapshot(ctx context.Context) error {
+	if m.CheckSnapshot == nil {
+		return hint.New(errUnchecked, "start the restore again")
+	}
+
+	err := m.hold(ctx, StepSnapshot, errNoSnapshot, func() (bool, error) {
+		_, err := os.Stat(m.plan.Decision.Snapshot.Path)
+		if errors.Is(err, fs.ErrNotExist) {
+			return false, nil
 		}
-		if received {
-			return nil
+		return err == nil, err
+	})
+	if err != nil {
+		return err
+	}
+	return m.CheckSnapshot(ctx)
+}
+
+// hold waits until arrived reports true, or returns late after the plan's time limit. That limit begins when the step first
+// began, even if the process was restarted since then.
+func (m *machine) hold(ctx context.Context, step string, late error, arrived func() (bool, error)) error {
+	limit := time.Duration(m.plan.HoldSeconds) * time.Second
+	end := m.firstBegun(step).Add(limit)
+	for {
+		if is, err := arrived(); err != nil || is {
+			return err
 		}
 
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if time.Now().After(end) {
-			return hint.New(fmt.Errorf("%w within %s", ErrHeld, hold), "check the other nodes, and start the restore again")
+			return hint.New(fmt.Errorf("%w within %s", late, limit), "check the other nodes, and start the restore again")
 		}
-		task.Wait(ctx, signalInterval)
+		task.Wait(ctx, holdInterval)
 	}
 }
 

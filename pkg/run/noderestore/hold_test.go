@@ -3,6 +3,7 @@ package noderestore
 import (
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -59,6 +60,59 @@ func TestHold(t *testing.T) {
 				t.Errorf("staged: %t", there)
 			}
 		})
+	}
+}
+
+// The new data is only written after the snapshot has arrived, and has passed its checks in the same process.
+func TestAwaitSnapshot(t *testing.T) {
+	t.Parallel()
+	errCheck := errors.New("a key is missing")
+	for name, tc := range map[string]struct {
+		arrives bool
+		check   func(context.Context) error
+		want    error
+	}{
+		"it arrives":         {true, func(context.Context) error { return nil }, nil},
+		"it does not arrive": {false, func(context.Context) error { return nil }, errNoSnapshot},
+		"a check fails":      {true, func(context.Context) error { return errCheck }, errCheck},
+		"the run is resumed": {true, nil, errUnchecked},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m, folder := held(t, 1)
+			m.plan.AwaitsSnapshot = true
+			m.CheckSnapshot = tc.check
+			kit.Must(t, journal.Tell(folder, m.Run.Name, journal.Go))
+
+			path := m.plan.Decision.Snapshot.Path
+			kit.Must(t, os.Rename(path, path+".part"))
+			arrival := onBegin{step: "snapshot", do: func() {
+				if tc.arrives {
+					kit.Must(t, os.Rename(path+".part", path))
+				}
+			}}
+
+			err := workflow.Run(t.Context(), m.Run, m.phases()[:1], workflow.Options{Progress: arrival})
+			if !errors.Is(err, tc.want) {
+				t.Errorf("got %v, want %v", err, tc.want)
+			}
+			if staged, _ := m.staged(t.Context()); staged != (tc.want == nil) {
+				t.Errorf("staged: %t", staged)
+			}
+		})
+	}
+}
+
+// onBegin is a Progress that calls do when a step begins.
+type onBegin struct {
+	quiet
+	step string
+	do   func()
+}
+
+func (p onBegin) Begin(_, step string, undo bool) {
+	if step == p.step && !undo {
+		p.do()
 	}
 }
 

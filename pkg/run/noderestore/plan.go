@@ -50,6 +50,9 @@ type Plan struct {
 	// StopFirst is true if the cluster is down. The control plane then stops while the new data is written.
 	StopFirst bool `json:"stopFirst,omitempty"`
 
+	// AwaitsSnapshot is true if the run begins while the snapshot is copied to the node. It waits for at most holdSeconds.
+	AwaitsSnapshot bool `json:"awaitsSnapshot,omitempty"`
+
 	// Checks contains the results of the checks when the plan was made. A run repeats the checks.
 	Checks *preflight.Report `json:"preflight,omitempty"`
 

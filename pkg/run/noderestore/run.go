@@ -103,6 +103,9 @@ func (m *machine) stagePhase() workflow.Phase {
 	if m.plan.StopFirst && m.runsEtcd() {
 		steps = append(steps, workflow.Step{Name: "halt", Do: m.beginHalt, Undo: m.serveAgain})
 	}
+	if m.plan.AwaitsSnapshot {
+		steps = append(steps, workflow.Step{Name: "snapshot", Do: m.awaitSnapshot})
+	}
 	if m.runsEtcd() {
 		steps = append(steps, workflow.Step{Name: "data", Do: m.stage, Done: m.staged, Undo: m.unstage})
 	}
@@ -148,18 +151,20 @@ func (m *machine) barrier() []workflow.Step {
 // These steps show other programs how far a node is. A rejoin has the last two, too.
 const (
 	StepHalt      = noderun.StepHalt      // the control plane is being stopped early; when this is undone, it is running again
+	StepSnapshot  = "stage/snapshot"      // the node waits for the snapshot, and checks it
 	StepGo        = "stage/go"            // the node has staged and waits for journal.Go
 	StepManifests = noderun.StepManifests // the control plane is being stopped; when this is undone, it is running again
 	StepReady     = "verify/ready"        // the API server is ready again
 )
 
 // Steps returns the names of all steps of a restore, as recorded in the journal. A run has only one of the
-// two cutover steps. Only a run that exchanges manifests has stage/replacements, and only one with StopFirst has stage/halt.
+// two cutover steps. Only a run that exchanges manifests has stage/replacements, and only that of a cluster that is down
+// has stage/halt and stage/snapshot.
 func Steps() []string {
 	steps := func(mode noderun.Mode) []string {
 		etcd := []noderun.Manifest{{Component: controlplane.Etcd, File: "etcd.yaml"}}
 		part := &noderun.Part{Mode: mode, Manifests: etcd, Replacements: []noderun.Replacement{{Component: controlplane.Etcd}}}
-		m := &machine{plan: &Plan{HoldSeconds: 1, StopFirst: true}, Machine: &noderun.Machine{Server: "the node's own", Part: part}}
+		m := &machine{plan: &Plan{HoldSeconds: 1, StopFirst: true, AwaitsSnapshot: true}, Machine: &noderun.Machine{Server: "the node's own", Part: part}}
 		return workflow.Names(m.phases())
 	}
 	all := steps(noderun.ModeManifest)

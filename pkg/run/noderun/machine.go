@@ -29,6 +29,9 @@ type Options struct {
 	Snapshot    *snapshot.Input // the snapshot of the plan, if this process has already read it; may be nil
 	Progress    Progress
 	FS          durable.FS
+
+	// CheckSnapshot runs the preflight checks that had to wait for the snapshot. It is nil in a resumed run.
+	CheckSnapshot func(context.Context) error
 }
 
 // Progress receives the steps of a run and the progress of the restore. It must not be nil.

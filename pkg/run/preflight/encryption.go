@@ -46,7 +46,7 @@ func (s *subject) encryptionConfig(ctx context.Context) []Finding {
 }
 
 // encryption checks that the configuration has the keys for the values in the snapshot. Before the upload, it can
-// only decrypt the samples in the excerpt. It runs again with all values before the restore stops anything.
+// only decrypt the samples in the excerpt. It runs again with all values before the nodes get the signal to continue.
 func (s *subject) encryption(ctx context.Context) []Finding {
 	c, err := s.excerpted(ctx)
 	if err != nil {

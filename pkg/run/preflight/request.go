@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"context"
+	"slices"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
@@ -132,6 +133,24 @@ func Checks(r Request) []Check {
 		}
 	}
 	return checks
+}
+
+// needSnapshot has the checks that read the snapshot.
+var needSnapshot = []string{"OldQuorum", "SnapshotIntegrity", "SnapshotVersion", "SnapshotOrigin", "Encryption", "Quota", "EtcdTokens", "FreeSpace"}
+
+// Split separates the checks that can run before the snapshot has arrived from those that read it. Both lists have all
+// names, so that Evaluate accepts the same names to ignore.
+func Split(checks []Check) (before, after []Check) {
+	before = slices.Clone(checks)
+	after = slices.Clone(checks)
+	for i, c := range checks {
+		if slices.Contains(needSnapshot, c.Name) {
+			before[i].Run = nil
+		} else {
+			after[i].Run = nil
+		}
+	}
+	return before, after
 }
 
 // Names returns the names of all checks, in the order in which they run.

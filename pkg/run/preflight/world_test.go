@@ -185,9 +185,20 @@ func (w *world) results(t *testing.T, ignore ...string) ([]preflight.Result, err
 	r.Facts.Kubelet.State, r.Facts.Kubelet.Err = controlplane.KubeletState{PID: 1}, nil
 	r.Facts.Runtime.Err = nil
 	w.facts(r.Facts)
+	evaluateWithoutSnapshot(t, r)
 	report, err := preflight.Evaluate(t.Context(), preflight.Checks(r), ignore)
 	if report == nil {
 		t.Fatal(err)
 	}
 	return report.Results, err
+}
+
+// evaluateWithoutSnapshot runs the checks that come before the arrival of the snapshot. One that reads it panics.
+func evaluateWithoutSnapshot(t *testing.T, r preflight.Request) {
+	t.Helper()
+	r.Snapshot.Input = nil
+	before, _ := preflight.Split(preflight.Checks(r))
+	if report, err := preflight.Evaluate(t.Context(), before, nil); report == nil {
+		t.Fatal(err)
+	}
 }

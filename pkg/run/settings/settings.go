@@ -22,7 +22,7 @@ type Settings struct {
 	GraceChosen bool // the user has set Grace, so it also applies where it is useless
 	NoRollback  bool // do not roll back a run that fails
 	Urgent      bool // the cluster is down, so staging does not lower its priority; it has no flag
-	StopFirst   bool // a new restore stops the control plane before it stages the data; it has no flag
+	StopFirst   bool // a new restore stops the control plane before it has the snapshot; it has no flag
 }
 
 const serveTimeout = 3 * time.Minute

@@ -104,7 +104,7 @@ func e2eParts() []part {
 	parts := []part{
 		{name: "e2e-restore", names: []string{
 			"TestRestore", "TestHarness", "TestObstacles", "TestCrashLoop", "TestSystemd", "TestPod",
-			"TestPodFollowsLinks", "TestPowerLoss", "TestIPv6", "TestAPIServer",
+			"TestPodFollowsLinks", "TestPowerLoss", "TestSnapshotArrivesLater", "TestIPv6", "TestAPIServer",
 		}},
 		{name: "e2e-places", names: []string{
 			"TestMountPoint", "TestCustomDataDir", "TestDisguisedManifest", "TestBarrier", "TestBarrierInMountPoint",

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -429,6 +430,8 @@ func (c *RunProgress) line(name string) string {
 		text += "verifying the snapshot"
 	case n.Step == "":
 		text += strings.TrimSpace(fmt.Sprintf("%s %s %s", c.phase, bar(n.done, n.size, 24), n.figures()))
+	case n.Phase+"/"+n.Step == noderestore.StepSnapshot && n.Event == string(journal.Intent) && n.done < n.size:
+		text += fmt.Sprintf("upload %s %s", bar(n.done, n.size, 24), n.figures())
 	case n.Held && len(c.names) == 1:
 		text += "prepared"
 	case n.Held:

@@ -85,6 +85,8 @@ type NodePlanOptions struct {
 	input       *snapshot.Input   // the snapshot; set by load
 	stored      *noderestore.Plan // set by load; nil if the source is a snapshot
 	uploaded    bool              // a workstation has sent the snapshot for this run, so it was hashed on arrival
+	awaited     bool              // the snapshot may not have arrived yet
+	postponed   []preflight.Check // set by plan, if the snapshot is awaited
 	manifestsOf string            // ID of a restore whose replaced manifests return
 	rollbackOf  string            // ID of the restore whose old data is the snapshot
 	given       func(flag string) bool
@@ -179,7 +181,7 @@ func (o *NodePlanOptions) plan(ctx context.Context, facts *node.Facts) (*noderes
 		d := &plan.Decision
 		request.Snapshot.Path = d.Snapshot.Path
 		request.Snapshot.SHA256 = d.Snapshot.SHA256
-		if o.uploaded && plan.Node.Mode != "" { // staging hashes it before anything stops
+		if o.uploaded && plan.Node.Mode != "" { // staging hashes it before the signal to continue
 			o.input.Sums.Database = d.Snapshot.SHA256
 		}
 		if o.WithoutSnapshot {
@@ -206,6 +208,10 @@ func (o *NodePlanOptions) plan(ctx context.Context, facts *node.Facts) (*noderes
 		checks = slices.DeleteFunc(checks, func(c preflight.Check) bool { return c.Name != "IsPrivilegedUser" })
 	}
 
+	if o.awaited {
+		checks, o.postponed = preflight.Split(checks)
+	}
+
 	report, err := preflight.Evaluate(ctx, checks, o.IgnorePreflight)
 	if errors.Is(err, preflight.ErrIgnore) {
 		return nil, nil, exitcode.Usage(err)
@@ -218,6 +224,12 @@ func (o *NodePlanOptions) plan(ctx context.Context, facts *node.Facts) (*noderes
 		plan.Checks = report
 	}
 	return plan, report, err
+}
+
+// checkPostponed runs the checks that had to wait for the snapshot.
+func (o *NodePlanOptions) checkPostponed(ctx context.Context) error {
+	_, err := preflight.Evaluate(ctx, o.postponed, o.IgnorePreflight)
+	return err
 }
 
 // addPlannedChanges adds the new cluster, directories and manifests of a plan to the request for the checks.

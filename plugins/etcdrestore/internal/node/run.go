@@ -91,6 +91,7 @@ func (o *NodeRunOptions) Validate() error {
 // Run restores this node.
 func (o *NodeRunOptions) Run(ctx context.Context) error {
 	o.uploaded = o.OrResume
+	o.awaited = o.uploaded && o.Settings.StopFirst
 
 	if err := o.load(ctx); err != nil {
 		return err
@@ -122,6 +123,7 @@ func (o *NodeRunOptions) Run(ctx context.Context) error {
 
 	plan.HoldSeconds = int64((o.Settings.Hold + time.Second - 1) / time.Second)
 	plan.StopFirst = o.Settings.StopFirst
+	plan.AwaitsSnapshot = o.awaited
 	cli.Show(o.Streams, planReport{plan, report, facts.Time})
 	if err := cli.Confirm(ctx, o.Streams, o.Yes, "Stop the control plane of this node and restore?"); err != nil {
 		return err
@@ -129,6 +131,7 @@ func (o *NodeRunOptions) Run(ctx context.Context) error {
 
 	return o.begin(ctx, o.Settings, func(folder *journal.Folder, work noderun.Options) (*journal.Run, error) {
 		work.Snapshot = o.input
+		work.CheckSnapshot = o.checkPostponed
 		return noderestore.Run(ctx, folder, plan, work)
 	})
 }
