@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// stopAndStart is the duration of a rejoin with a small database: see test/bench/README.md.
+	// stopAndStart is the duration of a rejoin with a small database, with a margin: see docs/benchmarks.md.
 	stopAndStart = 20 * time.Second
 	// copyRate is the assumed number of bytes per second that etcd receives, and that it and the API server then load.
 	copyRate = 20 << 20

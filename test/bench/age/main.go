@@ -1,5 +1,5 @@
 // Command age measures how the cost of the programs depends on the age of an archive. It runs them with an archive of
-// one day and with an old one, and prints the tables of test/bench/README.md. It needs Linux, and the programs of make build.
+// one day and with an old one, and prints their cost: see test/bench/README.md. It needs Linux, and the programs of make build.
 package main
 
 import (
