@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -27,15 +28,27 @@ func Start(t etcdtest.T) *Meter {
 	if err != nil {
 		t.Fatalf("%v", err)
 	}
-	if err := unix.Acct(records.Name()); err != nil {
+	path, err := unix.BytePtrFromString(records.Name())
+	if err == nil {
+		err = acct(path)
+	}
+	if err != nil {
 		t.Fatalf("turn on process accounting: %v", err)
 	}
 
 	t.Cleanup(func() {
-		_, _, _ = unix.Syscall(unix.SYS_ACCT, 0, 0, 0) // unix.Acct cannot pass the null pointer that turns it off
+		_ = acct(nil)
 		records.Close()
 	})
 	return &Meter{t, records}
+}
+
+// acct writes the records to a file. nil turns them off, which unix.Acct cannot do.
+func acct(path *byte) error {
+	if _, _, errno := unix.Syscall(unix.SYS_ACCT, uintptr(unsafe.Pointer(path)), 0, 0); errno != 0 {
+		return errno
+	}
+	return nil
 }
 
 // record is struct acct_v3.
