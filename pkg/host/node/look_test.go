@@ -229,7 +229,6 @@ func TestRuns(t *testing.T) {
 func TestLookKubelet(t *testing.T) {
 	t.Parallel()
 	n := nodetest.New(t)
-	writeManifest(t, n, "kubeadm-1.37.yaml")
 
 	_, got := node.LookKubelet(t.Context(), node.Config{Root: n.Node, Timeout: time.Millisecond})
 	if got.Cert != n.Path("/var/lib/kubelet/pki/kubelet-client-current.pem") || !errors.Is(got.Err, fs.ErrNotExist) {
