@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeprogram"
+	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/test/bench/slowlink"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/machinetest"
@@ -61,11 +63,11 @@ func (b *bench) table() {
 	fmt.Print("| over the laptop's link | MB | limit | seconds |\n|---|---|---|---|\n")
 	first := b.run("status")
 	first.megabytes /= float64(len(b.machines))
-	b.row("first `status`, for each node", first, 21)
+	b.row("first `status`, for each node", first, 1.06*b.compressedSize(b.program()))
 
 	file := filepath.Join(b.home, "etcd.db")
 	save := b.run("save", file)
-	compressed := float64(len(machinetest.Output(b.t, exec.Command("zstd", "-3", "--long=25", "-c", file)))) / 1e6
+	compressed := b.compressedSize(file)
 	b.row("`save`", save, 1.2*compressed)
 	b.row("`plan`", b.run("plan", file), 5)
 	b.row("`restore` of a file on the laptop", b.restore(file), 1.2*compressed)
@@ -82,6 +84,21 @@ func (b *bench) table() {
 	if len(b.exceeded) > 0 {
 		b.t.Fatalf("above the limit: %q", b.exceeded)
 	}
+}
+
+// compressedSize returns the megabytes of a file after zstd, to which the limits are relative.
+func (b *bench) compressedSize(file string) float64 {
+	return float64(len(machinetest.Output(b.t, exec.Command("zstd", "-3", "--long=25", "-c", file)))) / 1e6
+}
+
+// program returns the path of the build that the first node has received.
+func (b *bench) program() string {
+	found, err := filepath.Glob(filepath.Join(b.machines[0].Disk, transport.Programs, "*", nodeprogram.Name))
+	must(b.t, err)
+	if len(found) != 1 {
+		b.t.Fatalf("the node has the programs %q", found)
+	}
+	return found[0]
 }
 
 func (b *bench) row(title string, c cost, limit float64) {
