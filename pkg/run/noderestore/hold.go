@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/base/task"
@@ -39,24 +40,32 @@ func (m *machine) awaitGo(ctx context.Context) error {
 	return m.hold(ctx, StepGo, ErrHeld, func() (bool, error) { return m.Run.Told(journal.Go) })
 }
 
-// awaitSnapshot waits until the snapshot has its name, which an upload only gets when it is complete, and checks it. The
-// checks need the facts from before the control plane was disabled, so another process cannot repeat them.
+// awaitSnapshot waits for the upload of the snapshot, and checks it. The checks need the facts from before the control
+// plane was disabled, so another process cannot repeat them.
 func (m *machine) awaitSnapshot(ctx context.Context) error {
 	if m.CheckSnapshot == nil {
 		return hint.New(errUnchecked, "start the restore again")
 	}
 
-	err := m.hold(ctx, StepSnapshot, errNoSnapshot, func() (bool, error) {
-		_, err := os.Stat(m.plan.Decision.Snapshot.Path)
-		if errors.Is(err, fs.ErrNotExist) {
-			return false, nil
-		}
-		return err == nil, err
-	})
-	if err != nil {
+	arrived := func() (bool, error) { return isUploaded(m.plan.Decision.Snapshot.Path) }
+	if err := m.hold(ctx, StepSnapshot, errNoSnapshot, arrived); err != nil {
 		return err
 	}
 	return m.CheckSnapshot(ctx)
+}
+
+// isUploaded reports whether a file exists, and its upload has ended. An upload gets its name when it is complete, but keeps
+// its lock until that name is on disk. A reader would take that lock for the one of an etcd.
+func isUploaded(path string) (bool, error) {
+	file, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	defer durable.Release(file)
+	return !errors.Is(durable.LockShared(file), durable.ErrLocked), nil
 }
 
 // hold waits until arrived reports true, or returns late after the plan's time limit. That limit begins when the step first

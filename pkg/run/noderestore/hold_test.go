@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/host/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
@@ -101,6 +102,22 @@ func TestAwaitSnapshot(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A snapshot has not arrived while its upload still locks it.
+func TestUploadKeepsItsLock(t *testing.T) {
+	t.Parallel()
+	m, _ := held(t, 0)
+	m.CheckSnapshot = func(context.Context) error { return nil }
+	upload, err := os.Open(m.plan.Decision.Snapshot.Path)
+	kit.Must(t, err)
+	kit.Must(t, durable.Lock(upload))
+	if err := m.awaitSnapshot(t.Context()); !errors.Is(err, errNoSnapshot) {
+		t.Errorf("with the lock: %v", err)
+	}
+
+	kit.Must(t, durable.Release(upload))
+	kit.Must(t, m.awaitSnapshot(t.Context()))
 }
 
 // onBegin is a Progress that calls do when a step begins.
