@@ -86,6 +86,20 @@ func TestDocsLink(t *testing.T) {
 	})
 }
 
+// TestProgramsLinkToREADME checks that the headings of the README exist to which the programs send their users.
+func TestProgramsLinkToREADME(t *testing.T) {
+	t.Parallel()
+	headings := anchors(t, filepath.Join("..", "..", "README.md"))
+	link := regexp.MustCompile(`github\.com/etcd-restore/etcd-restore#([\w-]+)`)
+	eachFile(t, ".go", func(path, text string) {
+		for _, m := range link.FindAllStringSubmatch(text, -1) {
+			if !slices.Contains(headings, m[1]) {
+				t.Errorf("%s links to #%s, but the README has no such heading", path, m[1])
+			}
+		}
+	})
+}
+
 // anchors returns the anchors that GitHub generates for the headings of a document.
 func anchors(t *testing.T, path string) (all []string) {
 	t.Helper()
