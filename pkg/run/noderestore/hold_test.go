@@ -109,7 +109,8 @@ func TestUploadKeepsItsLock(t *testing.T) {
 	t.Parallel()
 	m, _ := held(t, 0)
 	m.CheckSnapshot = func(context.Context) error { return nil }
-	upload, err := os.Open(m.plan.Decision.Snapshot.Path)
+	m.plan.Decision.Snapshot.Path = filepath.Join(t.TempDir(), "upload.db")
+	upload, err := os.Create(m.plan.Decision.Snapshot.Path)
 	kit.Must(t, err)
 	kit.Must(t, durable.Lock(upload))
 	if err := m.awaitSnapshot(t.Context()); !errors.Is(err, errNoSnapshot) {
