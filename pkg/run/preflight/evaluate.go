@@ -30,6 +30,7 @@ type Result struct {
 
 	err       error
 	ignorable bool
+	late      bool // see Check
 }
 
 // Evaluate runs all checks. Errors of the checks in ignore become warnings. If other errors are left,
@@ -62,7 +63,7 @@ func Evaluate(ctx context.Context, checks []Check, ignore []string) (*Report, er
 }
 
 func (c Check) result(f Finding, ignored bool, hints hint.Target) Result {
-	r := Result{Check: c.Name, Severity: f.Severity, What: f.Err.Error(), Hint: hints.Hint(f.Err), err: f.Err, ignorable: !c.Vital}
+	r := Result{Check: c.Name, Severity: f.Severity, What: f.Err.Error(), Hint: hints.Hint(f.Err), err: f.Err, ignorable: !c.Vital, late: c.late}
 	r.NoOldData = errors.As(f.Err, new(noOldDataError))
 	if errors.As(f.Err, new(rollbackError)) {
 		r.ignorable = false
@@ -126,13 +127,23 @@ type failure []Result
 
 // Error returns one line for each error, and its hint below.
 func (f failure) Error() string {
+	late := f[0].late
 	var b strings.Builder
-	fmt.Fprintf(&b, "%v, and nothing was changed:", ErrPreflight)
+	if late {
+		fmt.Fprintf(&b, "%v:", ErrPreflight)
+	} else {
+		fmt.Fprintf(&b, "%v, and nothing was changed:", ErrPreflight)
+	}
+
 	for _, r := range f {
 		fmt.Fprintf(&b, "\n  %s: %s", r.Check, strings.ReplaceAll(r.What, "\n", "\n    "))
 		if r.Hint != "" {
 			fmt.Fprintf(&b, "\n    hint: %s", r.Hint)
 		}
+	}
+
+	if late { // the journal only passes on the text
+		fmt.Fprintf(&b, "\n  hint: %s", f.Hint())
 	}
 	return b.String()
 }
@@ -167,6 +178,8 @@ type Check struct {
 
 	// Run returns all findings, or nothing if there is no problem. If Run is nil, the check does not apply to this node.
 	Run func(context.Context) []Finding
+
+	late bool // it runs in a step of the restore, after the control plane was disabled
 }
 
 // Severity is the severity of a finding.

@@ -133,3 +133,20 @@ func TestInterrupted(t *testing.T) {
 		t.Errorf("got %v after %v, want context.Canceled", err, report.Results)
 	}
 }
+
+// A check that waits for the snapshot runs after the control plane was disabled, and the user only sees its text.
+func TestLateFailure(t *testing.T) {
+	t.Parallel()
+	_, late := preflight.Split([]preflight.Check{{Name: "Quota", Run: finds(preflight.Finding{Severity: preflight.Error, Err: errDisk})}})
+	_, err := preflight.Evaluate(t.Context(), late, nil)
+	if !errors.Is(err, preflight.ErrPreflight) {
+		t.Fatalf("got %v, want ErrPreflight", err)
+	}
+
+	const want = `preflight checks failed:
+  Quota: disk is on fire
+  hint: fix these errors and run it again; to ignore them at your own risk, add --ignore-preflight-errors=Quota`
+	if diff := cmp.Diff(want, err.Error()); diff != "" {
+		t.Error(diff)
+	}
+}

@@ -146,6 +146,7 @@ func Split(checks []Check) (before, after []Check) {
 	for i, c := range checks {
 		if slices.Contains(needSnapshot, c.Name) {
 			before[i].Run = nil
+			after[i].late = true
 		} else {
 			after[i].Run = nil
 		}
