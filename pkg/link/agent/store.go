@@ -52,7 +52,8 @@ func (s *Store) Path(name string) string { return filepath.Join(s.path, name) }
 
 // upload is a file that is being received.
 type upload struct {
-	*os.File
+	*durable.File
+	urgent           bool   // no etcd serves from this disk
 	path             string // of the complete file
 	have, size       int64  // bytes
 	synced, reported int64  // bytes
@@ -74,6 +75,10 @@ func (u *upload) begin() error {
 		if err := u.Truncate(0); err != nil {
 			return err
 		}
+	}
+
+	if _, err := u.Seek(u.have, io.SeekStart); err != nil {
+		return err
 	}
 
 	u.synced = u.have
@@ -108,7 +113,7 @@ func (u *upload) receive(ctx context.Context, in io.Reader) error {
 	input := &watched{Reader: in}
 	watching, end := context.WithCancel(ctx)
 	defer end()
-	go func() { w.CloseWithError(input.watch(watching, u.File)) }()
+	go func() { w.CloseWithError(input.watch(watching, u.File.File)) }()
 	go func() {
 		_, err := io.Copy(struct{ io.Writer }{w}, input)
 		w.CloseWithError(err)
@@ -148,13 +153,13 @@ func (u *upload) Write(p []byte) (int, error) {
 		return 0, fmt.Errorf("more than the %d bytes of the file", u.size)
 	}
 
-	n, err := u.WriteAt(p, u.have)
+	n, err := u.File.Write(p)
 	u.have += int64(n)
 	if u.hash != nil {
 		u.hash.Write(p[:n])
 	}
 
-	if err == nil && u.have-u.synced >= syncEvery {
+	if err == nil && !u.urgent && u.have-u.synced >= syncEvery {
 		err = u.Sync()
 		u.synced = u.have
 	}

@@ -55,7 +55,7 @@ func (s *Store) copyIn(ctx context.Context, name string, f transport.File, part 
 	}
 	defer file.Close()
 
-	u := &upload{File: part, path: s.Path(name), size: f.Size, report: func(a transport.Arrived) error {
+	u := &upload{File: &durable.File{File: part}, path: s.Path(name), size: f.Size, report: func(a transport.Arrived) error {
 		if a.Wrong {
 			return hint.New(fmt.Errorf("%w: %s has changed since it was checked", transport.ErrFile, f.Path), "give a copy of the file that no program changes")
 		}

@@ -47,7 +47,7 @@ func (s *Store) Receive(ctx context.Context, f transport.File, in io.Reader, rep
 	}
 
 	defer task.LowerPriorityUnless(f.Urgent)()
-	u := &upload{File: part, path: s.Path(name), size: f.Size, report: report}
+	u := &upload{File: &durable.File{File: part}, urgent: f.Urgent, path: s.Path(name), size: f.Size, report: report}
 	if err := u.begin(); err != nil {
 		return err
 	}

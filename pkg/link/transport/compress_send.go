@@ -17,11 +17,16 @@ const (
 	Light                  // between nodes: no repeats, and the fastest level of zstd
 )
 
-const (
-	sampleSize = 8 << 20                // compressed bytes after which a link is judged; more than its buffers hold
-	slowRate   = 4 << 20                // bytes per second; a slower link never gets uncompressed data
-	headStart  = 500 * time.Millisecond // how far uncompressed data may fall behind, because a receiver pauses to sync
-)
+// sampleSize returns the number of compressed bytes after which a link is judged.
+func (e Effort) sampleSize() int64 {
+	if e == Light {
+		return 2 << 20 // a wrong judgment costs little there
+	}
+	return 8 << 20 // more than the buffers of the link hold
+}
+
+// headStart is how far uncompressed data may fall behind, because a receiver pauses to sync.
+const headStart = 500 * time.Millisecond
 
 // SendAdaptive is like Compressor.Compress, but stops compressing for as long as the file arrives sooner that way.
 func SendAdaptive(ctx context.Context, w io.Writer, file io.ReaderAt, offset, end int64, effort Effort) error {
@@ -29,7 +34,7 @@ func SendAdaptive(ctx context.Context, w io.Writer, file io.ReaderAt, offset, en
 		return err
 	}
 	s := &sender{file: file, at: offset, end: end, effort: effort}
-	link := &meter{to: w, begun: time.Now()}
+	link := &meter{to: w, begun: time.Now(), sample: effort.sampleSize()}
 	if err := s.compress(ctx, link, link.isFast); !errors.Is(err, errSwitch) {
 		return err
 	}
@@ -89,6 +94,7 @@ func appendRawBlock(frame, data []byte, last bool) []byte {
 type meter struct {
 	to      io.Writer
 	begun   time.Time
+	sample  int64        // bytes
 	written atomic.Int64 // bytes
 	waited  atomic.Int64 // nanoseconds in Write
 }
@@ -101,13 +107,9 @@ func (m *meter) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// isFast reports whether the link has mostly waited for the compression.
+// isFast reports whether the link has mostly waited for the compression. The rate of the compressed bytes does not show
+// that: it is also low if the processor is busy, as during an outage.
 func (m *meter) isFast() bool {
-	written := m.written.Load()
 	waited := time.Duration(m.waited.Load())
-	elapsed := time.Since(m.begun)
-	if written < sampleSize || waited > elapsed/2 {
-		return false
-	}
-	return float64(written) >= slowRate*elapsed.Seconds()
+	return m.written.Load() >= m.sample && waited <= time.Since(m.begun)/2
 }

@@ -21,10 +21,13 @@ func (l *limitedLink) Write(p []byte) (int, error) {
 }
 
 // costlyFile takes the time of the compression, for which the clock of a test does not advance.
-type costlyFile struct{ *bytes.Reader }
+type costlyFile struct {
+	*bytes.Reader
+	rate int // bytes per second
+}
 
 func (f costlyFile) ReadAt(p []byte, at int64) (int, error) {
-	time.Sleep(time.Duration(len(p)) * time.Second / (50 << 20))
+	time.Sleep(time.Duration(len(p)) * time.Second / time.Duration(f.rate))
 	return f.Reader.ReadAt(p, at)
 }
 
@@ -37,18 +40,20 @@ func TestSendAdapts(t *testing.T) {
 	}
 	for name, tc := range map[string]struct {
 		effort      Effort
-		rate        int
+		rate, work  int // bytes per second of the link, and of the compression
 		least, most int // MiB on the link
 	}{
-		"slow":                    {Thorough, 2 << 20, 12, 13},
-		"fast":                    {Thorough, 1 << 30, 38, 41},
-		"fast between nodes":      {Light, 1 << 30, 38, 41},
-		"faster with compression": {Thorough, 20 << 20, 14, 30},
+		"slow":                        {Thorough, 2 << 20, 50 << 20, 12, 13},
+		"fast":                        {Thorough, 1 << 30, 50 << 20, 38, 41},
+		"fast, with a busy processor": {Thorough, 1 << 30, 5 << 20, 38, 41},
+		"fast between nodes":          {Light, 1 << 30, 50 << 20, 80, 83},
+		"slow between nodes":          {Light, 2 << 20, 50 << 20, 12, 13},
+		"faster with compression":     {Thorough, 20 << 20, 50 << 20, 14, 30},
 	} {
 		t.Run(name, func(t *testing.T) {
 			link := &limitedLink{rate: tc.rate}
 			synctest.Test(t, func(t *testing.T) {
-				kit.Must(t, SendAdaptive(t.Context(), link, costlyFile{bytes.NewReader(data)}, 0, int64(len(data)), tc.effort))
+				kit.Must(t, SendAdaptive(t.Context(), link, costlyFile{bytes.NewReader(data), tc.work}, 0, int64(len(data)), tc.effort))
 			})
 			var got growing
 			kit.Must(t, got.receive(link.Bytes()))
