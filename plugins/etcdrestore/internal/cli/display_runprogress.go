@@ -38,6 +38,7 @@ type RunProgress struct {
 	brief     bool
 	announced map[string]bool // the phases that a brief display has printed
 
+	halting bool // a node has begun to stop its control plane early
 	serving bool // an API server has become ready
 	copying bool // the terminal shows the progress of a copy instead
 
@@ -234,6 +235,8 @@ func (c *RunProgress) Node(s nodeapi.RunStatus) {
 		c.say("hint: " + output.Clean(s.Remedy))
 	}
 
+	c.announceHalt(s)
+
 	line := c.news(before, s)
 	switch {
 	case c.mode == output.ProgressNone:
@@ -252,6 +255,17 @@ func (c *RunProgress) Node(s nodeapi.RunStatus) {
 	}
 
 	c.announceServing(s)
+}
+
+// announceHalt prints a line when the first node stops its control plane before the new data is ready.
+func (c *RunProgress) announceHalt(s nodeapi.RunStatus) {
+	if c.one || c.halting || s.GoingBack || s.Phase+"/"+s.Step != noderestore.StepHalt {
+		return
+	}
+	c.halting = true
+	if c.mode == output.ProgressPlain || c.mode == output.ProgressBar {
+		c.say("The cluster is down, so its control plane stops during this phase.")
+	}
 }
 
 // announceServing prints a line when the first API server of a restored cluster is ready. JSON has that time in a field.
@@ -408,6 +422,9 @@ const maxLines = 18
 func (c *RunProgress) line(name string) string {
 	n := c.nodes[name]
 	text := fmt.Sprintf("%-*s ", c.width, name)
+	isAtSnapshot := n.Phase+"/"+n.Step == noderestore.StepSnapshot && n.Event == string(journal.Intent)
+	needsSnapshot := n.size > 0 && (n.Step == "" || isAtSnapshot)
+
 	switch {
 	case n.Outcome != "":
 		text += n.Outcome
@@ -424,14 +441,14 @@ func (c *RunProgress) line(name string) string {
 		text += fmt.Sprintf("%s/%s, not responding for %s: %s", n.Phase, n.Step, output.Seconds(time.Since(n.LostSince)), n.Lost)
 	case n.Still:
 		text += fmt.Sprintf("%s/%s, but no process is running", n.Phase, n.Step)
-	case n.Step == "" && n.size > 0 && n.done == n.size && c.phase == "upload":
+	case needsSnapshot && n.done < n.size:
+		text += fmt.Sprintf("upload %s %s", bar(n.done, n.size, 24), n.figures())
+	case needsSnapshot && c.phase == "upload":
 		text += "has the snapshot, waiting for the remaining transfers"
-	case n.Step == "" && n.size > 0 && n.done == n.size:
+	case needsSnapshot:
 		text += "verifying the snapshot"
 	case n.Step == "":
-		text += strings.TrimSpace(fmt.Sprintf("%s %s %s", c.phase, bar(n.done, n.size, 24), n.figures()))
-	case n.Phase+"/"+n.Step == noderestore.StepSnapshot && n.Event == string(journal.Intent) && n.done < n.size:
-		text += fmt.Sprintf("upload %s %s", bar(n.done, n.size, 24), n.figures())
+		text += c.phase
 	case n.Held && len(c.names) == 1:
 		text += "prepared"
 	case n.Held:

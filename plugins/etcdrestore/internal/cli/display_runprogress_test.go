@@ -117,6 +117,32 @@ func TestNodeWithSnapshot(t *testing.T) {
 	}
 }
 
+// The jobs of a cluster that is down start during the upload.
+func TestStopsDuringUpload(t *testing.T) {
+	t.Parallel()
+	var out bytes.Buffer
+	c := newClusterProgress(&out, output.ProgressPlain, "R", []string{"cp1", "cp2"}, nil)
+	c.Sent("cp1", 10, 10)
+	c.Sent("cp2", 1, 10)
+	c.Phase("stage")
+	if got := c.line("cp2"); !strings.Contains(got, "upload [") {
+		t.Errorf("before its job: %q", got)
+	}
+
+	for node, want := range map[string]string{"cp1": "verifying the snapshot", "cp2": "upload ["} {
+		c.Node(nodeapi.RunStatus{Node: node, Phase: "stage", Step: "halt", Event: string(journal.Done)})
+		c.Node(nodeapi.RunStatus{Node: node, Phase: "stage", Step: "snapshot", Event: string(journal.Intent)})
+		if got := c.line(node); !strings.Contains(got, want) {
+			t.Errorf("%s: %q, want %q", node, got, want)
+		}
+	}
+
+	c.Close()
+	if strings.Count(out.String(), "its control plane stops") != 1 {
+		t.Errorf("the stop is not announced once:\n%s", &out)
+	}
+}
+
 // The only node of a cluster waits for no other one.
 func TestOnlyNode(t *testing.T) {
 	t.Parallel()

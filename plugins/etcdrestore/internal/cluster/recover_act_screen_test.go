@@ -14,7 +14,7 @@ import (
 func TestActionScreen(t *testing.T) {
 	t.Parallel()
 	for situation, want := range map[string][]string{
-		"cp3 stopped, cp3 no kubelet": {"DEGRADED: On cp3, the kubelet is not running", "Downtime: none", "it may have been stopped on purpose"},
+		"cp3 stopped, cp3 no kubelet": {"DEGRADED: On cp3, the kubelet is not running", "Downtime: none", "a program may have been stopped on purpose"},
 		"cp1 unready":                 {"DEGRADED: On cp1", "Downtime: each program", "a program is stopped or restarted"},
 		"cp1 forced, cp3 empty":       {"DEGRADED: ", "Downtime: etcd has no quorum until its member on cp1"},
 	} {

@@ -262,7 +262,7 @@ var riskTexts = map[remedy.Risk]string{
 	remedy.OtherRun:    "another user or command may have begun it",
 	remedy.OtherSource: "the source is not the backup you named",
 	remedy.Compaction:  "old revisions remain only in a snapshot",
-	remedy.Restart:     "it may have been stopped on purpose",
+	remedy.Restart:     "a program may have been stopped on purpose",
 	remedy.Reconfigure: "files or the members change",
 }
 

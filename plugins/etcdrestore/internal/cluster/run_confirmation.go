@@ -143,7 +143,7 @@ func wayBackFrom(run string, excluded []string, clusters []topology.OldCluster, 
 // without returns the way back if these nodes have no old data that can be read.
 func (w wayBack) without(nodes []string) wayBack {
 	if len(nodes) > 0 && w.command != "" {
-		w.text = "the old files are kept, but this may fail without readable data on " + notation.List(nodes) + ":"
+		w.text = "the old files are kept; a rollback may fail without readable data on " + notation.List(nodes) + ":"
 	}
 	return w
 }
