@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeprogram"
@@ -72,7 +73,7 @@ func (b *bench) table() {
 	b.row("`plan`", b.run("plan", file), 5)
 	b.row("`restore` of a file on the laptop", b.restore(file), 1.2*compressed)
 	b.row("`status` after `restore`", b.run("status"), 0.2)
-	b.row("`check` after `restore`", b.run("check"), 0.2)
+	b.row("`check` after `restore`", b.check(), 0.2)
 
 	cp1 := b.machines[0]
 	machinetest.Output(b.t, cp1.Etcdctl("snapshot", "save", "/root/etcd.db"))
@@ -123,8 +124,26 @@ func (b *bench) restore(snapshot string) cost {
 	return c
 }
 
-// run runs the plugin, and counts both directions of the link.
+// check runs check. The hosts have no API server, so the status of Kubernetes data is unknown, but nothing else may be.
+func (b *bench) check() cost {
+	c, out, err := b.try("check")
+	if err != nil && !strings.Contains(out, "not everything could be checked: Status\n") {
+		b.t.Fatalf("check: %v\n%s", err, out)
+	}
+	return c
+}
+
+// run runs the plugin, which must succeed.
 func (b *bench) run(args ...string) cost {
+	c, out, err := b.try(args...)
+	if err != nil {
+		b.t.Fatalf("%s: %v\n%s", args[0], err, out)
+	}
+	return c
+}
+
+// try runs the plugin, and counts both directions of the link. It also returns the output.
+func (b *bench) try(args ...string) (cost, string, error) {
 	args = append(args, "--ssh-config", filepath.Join(b.home, machinetest.SSHConfig))
 	for _, m := range b.machines {
 		args = append(args, "--ssh", m.Name)
@@ -132,10 +151,11 @@ func (b *bench) run(args ...string) cost {
 	cmd := exec.CommandContext(b.t.Context(), b.plugin, args...)
 	cmd.Env = []string{"HOME=" + b.home, "PATH=" + os.Getenv("PATH"), "AWS_EC2_METADATA_DISABLED=true"}
 	before, began := b.link.Bytes.Load(), time.Now()
-	if out := machinetest.Output(b.t, cmd); b.verbose {
+	out, err := cmd.CombinedOutput()
+	if b.verbose {
 		b.t.Logf("%s", out)
 	}
-	return cost{float64(b.link.Bytes.Load()-before) / 1e6, time.Since(began).Seconds()}
+	return cost{float64(b.link.Bytes.Load()-before) / 1e6, time.Since(began).Seconds()}, string(out), err
 }
 
 func must(t etcdtest.T, err error) {
