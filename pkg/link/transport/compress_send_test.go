@@ -46,6 +46,7 @@ func TestSendAdapts(t *testing.T) {
 		"slow":                        {Thorough, 2 << 20, 50 << 20, 12, 13},
 		"fast":                        {Thorough, 1 << 30, 50 << 20, 38, 41},
 		"fast, with a busy processor": {Thorough, 1 << 30, 5 << 20, 38, 41},
+		"slow, with a busy processor": {Thorough, 2 << 20, 5 << 20, 12, 15},
 		"fast between nodes":          {Light, 1 << 30, 50 << 20, 80, 83},
 		"slow between nodes":          {Light, 2 << 20, 50 << 20, 12, 13},
 		"faster with compression":     {Thorough, 20 << 20, 50 << 20, 14, 30},
