@@ -17,6 +17,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
+	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
 )
@@ -155,7 +156,7 @@ func (a *archiver) examine(ctx context.Context, s *saving, as statemachine.Exami
 	if err == nil && s.watch != nil {
 		err = checkServed(ctx, s.watch, file)
 	}
-	if errors.Is(err, errServed) {
+	if errors.Is(err, etcdclient.ErrNotServed) {
 		return statemachine.KeysDiffer{Err: err}
 	}
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/task"
+	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 )
 
 // archiver carries out the actions of its machine, and reports their results to it.
@@ -404,7 +405,7 @@ func (a *archiver) receive(ctx context.Context, t transaction) {
 }
 
 func missing(at, next int64) error {
-	return hint.New(fmt.Errorf("revision %d came after %d: some are missing", next, at), namespaceHint)
+	return hint.New(fmt.Errorf("revision %d came after %d: some are missing", next, at), etcdclient.NamespaceHint)
 }
 
 // add records a revision in the backlog and in all tracks.

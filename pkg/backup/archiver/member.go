@@ -43,9 +43,8 @@ type member interface {
 	users(ctx context.Context) *archive.Users
 	// granted returns the TTL of a lease in seconds.
 	granted(ctx context.Context, lease int64) (int64, error)
-	// serves returns an error unless the member has a key at revision at, and the key's last change was at
-	// revision changed.
-	serves(ctx context.Context, key []byte, changed, at int64) error
+	// modRevision is an etcdclient.ModReader.
+	modRevision(ctx context.Context, key []byte, at int64) (int64, error)
 	// throughProxy reports whether the watch goes through a proxy.
 	throughProxy() bool
 	// follows returns an error if the watch may have delivered changes of another cluster.

@@ -182,15 +182,12 @@ func (a *simulatedArchiver) granted(_ context.Context, lease int64) (int64, erro
 	return a.etcd.leases[lease], nil
 }
 
-// serves checks a key through the archiver's proxy, if it has one.
-func (a *simulatedArchiver) serves(_ context.Context, key []byte, changed, at int64) error {
+// modRevision reads a key through the archiver's proxy, if it has one.
+func (a *simulatedArchiver) modRevision(_ context.Context, key []byte, at int64) (int64, error) {
 	if !a.etcd.reachable() || at > a.etcd.now.revision || at < a.etcd.compacted {
-		return errUnreachable
+		return 0, errUnreachable
 	}
-	if kv := a.etcd.now.earlier(at).live[a.served+string(key)]; kv == nil || kv.ModRevision != changed {
-		return errServed
-	}
-	return nil
+	return a.etcd.now.earlier(at).live[a.served+string(key)].GetModRevision(), nil
 }
 
 func (a *simulatedArchiver) throughProxy() bool { return a.proxied }
