@@ -47,13 +47,15 @@ type Config struct {
 
 	ExpectSHA256  string // expected SHA-256 of the database, in hexadecimal; "": any
 	SkipHashCheck bool   // accept a snapshot without a trailer or with a wrong one, after a check of its structure
+	AllowCorrupt  bool   // accept a snapshot with the alarm CORRUPT
+	Member        uint64 // ID of the member that the snapshot is from; 0: not known
 
 	Bump          Bump
 	MarkCompacted bool                // mark all revisions of the old cluster as compacted, so that old watches end
 	Seen          []revision.Evidence // known revisions of the old cluster
 
 	Compact       bool   // only write the live revisions
-	KeepAlarms    bool   // do not remove the alarms in the snapshot
+	KeepAlarms    bool   // do not remove the alarms in the snapshot; after the alarm CORRUPT, etcd then refuses requests
 	ResetAuth     bool   // remove all users and roles, and disable authentication
 	Lock          bool   // refuse all clients but the nodes of the restore, until it is committed: see schema.SetLock
 	TargetVersion string // minor version of etcd that will run, such as "3.6"; "": keep the version in the snapshot

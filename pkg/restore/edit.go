@@ -118,6 +118,11 @@ func (c *Config) dropAlarms(tx *bbolt.Tx, _ decision) error {
 	return err
 }
 
+// dropCorrupt removes the alarms CORRUPT that a copy of the snapshot omits.
+func dropCorrupt(tx *bbolt.Tx, d decision) error {
+	return d.state.DropAlarms(tx.Bucket([]byte(schema.AlarmBucket)))
+}
+
 func (c *Config) dropAuth(tx *bbolt.Tx, _ decision) error {
 	if !c.ResetAuth {
 		return nil

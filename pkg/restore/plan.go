@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
@@ -38,7 +39,8 @@ type Snapshot struct {
 	Kubernetes bool             `json:"kubernetes"`
 	SHA256     string           `json:"sha256,omitempty"`
 	Trailer    snapshot.Trailer `json:"trailer,omitempty"`
-	Locked     bool             `json:"locked,omitempty"` // it had the lock of an unfinished restore, which is not copied
+	Locked     bool             `json:"locked,omitempty"`  // it had the lock of an unfinished restore, which is not copied
+	Corrupt    bool             `json:"corrupt,omitempty"` // it has the alarm CORRUPT, which the user has accepted
 
 	APISIX bool `json:"-"` // it has keys of APISIX; only checked for BumpAuto, if the data is not from Kubernetes
 }
@@ -76,6 +78,7 @@ type decision struct {
 	mark       bool  // mark everything up to the restored revision as compacted
 	compacted  int64 // compacted revision of the new cluster
 	locked     bool  // the snapshot has the lock of an unfinished restore
+	state      soundness.State
 	oldMembers []schema.Member
 	notes      []string
 }
@@ -87,8 +90,17 @@ func (d decision) restored() int64 { return d.proof.Snapshot + int64(d.proof.Bum
 // all records if necessary, (*snapshot.File).BeginsAsKubernetes only the first ones.
 type kubernetesCheck func(*snapshot.File) (bool, error)
 
-// decide determines the revision and the compaction for the snapshot f (I5).
+// decide is like choose, but returns an error if f must not be restored.
 func (c *Config) decide(f *snapshot.File, now time.Time, kubernetes kubernetesCheck) (decision, error) {
+	d, err := c.choose(f, now, kubernetes)
+	if err != nil || c.KeepAlarms { // etcd serves no data until the user disarms the alarm CORRUPT
+		return d, err
+	}
+	return d, d.state.Check(soundness.Restore)
+}
+
+// choose determines the revision and the compaction for the snapshot f (I5).
+func (c *Config) choose(f *snapshot.File, now time.Time, kubernetes kubernetesCheck) (decision, error) {
 	base, err := evidence.Of(f) // this also checks the buckets that the edits will empty
 	if err != nil {
 		return decision{}, err
@@ -108,6 +120,7 @@ func (c *Config) decide(f *snapshot.File, now time.Time, kubernetes kubernetesCh
 	if err != nil {
 		return decision{}, err
 	}
+	d.state = soundness.State{Name: c.Path, Alarms: facts.Alarms, Member: c.Member, AllowCorrupt: c.AllowCorrupt}
 	d.oldMembers = facts.Members
 	d.locked = facts.Auth.Lock
 	if d.locked {
@@ -191,6 +204,7 @@ func (p *Plan) setDecision(f *snapshot.File, d decision) {
 	p.Snapshot.Kubernetes = d.kubernetes
 	p.Snapshot.APISIX = d.apisix
 	p.Snapshot.Locked = d.locked
+	p.Snapshot.Corrupt = d.state.Corrupt()
 	p.Revision = Revision{Proof: d.proof, Restored: d.restored(), Compacted: d.compacted}
 	p.Notes = append([]string{}, d.notes...)
 	p.OldMembers = d.oldMembers

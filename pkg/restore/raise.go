@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
@@ -15,13 +16,16 @@ import (
 
 // Raise raises the revision in a snapshot, so that other programs can restore it without doing this themselves.
 // It changes file, which no other program may use yet, and writes a correct SHA-256 to its end. It does not
-// check the previous SHA-256, and file needs none. It also removes the lock of an unfinished restore.
+// check the previous SHA-256, and file needs none. It also removes the lock of an unfinished restore, and each alarm
+// CORRUPT that is for another member than Member, or that AllowCorrupt accepts. It keeps the other alarms.
 //
-// Of cfg, it only uses Path, which is the name in messages, Bump, MarkCompacted, Seen and FS. The modes that
-// choose the bump raise the revision by at least [revision.Margin], because the cluster may continue to write until
-// the snapshot is restored.
+// Of cfg, it only uses Path, which is the name in messages, Bump, MarkCompacted, Seen, Member, AllowCorrupt and FS.
+// The modes that choose the bump raise the revision by at least [revision.Margin], because the cluster may continue
+// to write until the snapshot is restored.
 func Raise(ctx context.Context, file *os.File, cfg Config) (Snapshot, Revision, error) {
 	c := Config{Path: cfg.Path, Cluster: &membership.Cluster{}, Bump: cfg.Bump, MarkCompacted: cfg.MarkCompacted, Seen: cfg.Seen, FS: cfg.FS}
+	c.Member = cfg.Member
+	c.AllowCorrupt = cfg.AllowCorrupt
 	r := &run{Config: c, plan: c.describe()}
 	if err := r.raise(file); err != nil {
 		return Snapshot{}, Revision{}, r.explain(err)
@@ -41,10 +45,10 @@ func (r *run) raise(file *os.File) error {
 		return err
 	}
 
-	if !d.mark && !d.locked { // nothing to edit
+	if !d.mark && !d.locked && !slices.ContainsFunc(d.state.Alarms, d.state.Drops) { // nothing to edit
 		return nil
 	}
-	if err := r.editWith(file.Name(), d, r.lock, r.bump); err != nil {
+	if err := r.editWith(file.Name(), d, r.lock, r.bump, dropCorrupt); err != nil {
 		return err
 	}
 
@@ -68,7 +72,7 @@ func (r *run) decideRaise(path string) (decision, error) {
 	if r.Bump.Mode == BumpBy { // the revision does not depend on it
 		kubernetes = (*snapshot.File).BeginsAsKubernetes
 	}
-	d, err := r.decide(f, time.Now(), kubernetes)
+	d, err := r.choose(f, time.Now(), kubernetes)
 	if err != nil {
 		return decision{}, err
 	}

@@ -17,6 +17,7 @@ const (
 const (
 	NotSnapshot       Code = "not-a-snapshot"       // the file is not an etcd snapshot
 	SnapshotCorrupt   Code = "snapshot-corrupt"     // the snapshot is damaged
+	AlarmCorrupt      Code = "alarm-corrupt"        // the data may be from a member for which etcd had raised the alarm CORRUPT
 	NoTrailer         Code = "no-trailer"           // the snapshot has no SHA-256 at its end
 	SnapshotKept      Code = "snapshot-kept"        // save has not replaced a snapshot that may have better data than the new one
 	LogCorrupt        Code = "log-corrupt"          // a member's WAL is damaged

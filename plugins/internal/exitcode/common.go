@@ -7,6 +7,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot/savefile"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
@@ -35,6 +36,7 @@ func Common() Table {
 		{Is: datadir.ErrCorrupt, Code: Integrity},
 		{Is: datadir.ErrIncomplete, Code: Integrity},
 
+		{Is: soundness.ErrAlarm, Code: Refused},
 		{Is: durable.ErrExists, Code: Refused},
 		{Is: durable.ErrNoSpace, Code: Refused},
 		{Is: etcdclient.ErrLearner, Code: Refused},
