@@ -140,19 +140,17 @@ func (m *member) requestsFrom(first uint64) func(context.Context, func(uint64, *
 func (m *member) rebuild(ctx context.Context, cfg Config, remains *repair.Remains, to uint64, doubt string) (*repaired, error) {
 	r := &repaired{}
 	err := remains.Try(ctx, repair.Goal{To: to, Doubt: doubt, KeepLater: cfg.AllowDataLoss}, func(plan *repair.Plan) (err error) {
+		r.discard() // the draft of a refuted plan
 		if r.draft, err = newDraft(cfg.Output); err != nil {
 			return err
 		}
-		if err = m.tryPlan(ctx, cfg, plan, to, r); err != nil {
-			err = r.out.Explain(err)
-			r.discard()
-		}
-		return err
+		return r.out.Explain(m.tryPlan(ctx, cfg, plan, to, r))
 	})
 	if err != nil && !errors.Is(err, durable.ErrNoSpace) {
 		err = explainReplay(err)
 	}
 	if err != nil {
+		r.discard() // not in the callback, because Try leaves that with a panic if a source becomes unreadable
 		return nil, err
 	}
 	return r, nil
