@@ -11,6 +11,7 @@ const (
 	NoSuchFile     Code = "no-such-file"      // a file or directory does not exist
 	FileExists     Code = "file-exists"       // the output file already exists
 	NoSpaceForFile Code = "no-space-for-file" // the disk has no space for the output file
+	SecretExposed  Code = "secret-exposed"    // a snapshot or a reading key would be in a git work tree, or a reading key in its archive
 )
 
 // Reasons about snapshots and data directories.

@@ -3,7 +3,6 @@ package undo
 import (
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -11,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
+	"github.com/etcd-restore/etcd-restore/pkg/base/secretpath"
 )
 
 const (
@@ -24,22 +23,11 @@ const (
 	mostOlder = 5
 )
 
-func historyDirectory() (string, error) {
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
-	}
-	return filepath.Join(cache, "etcd-restore", "undo"), nil
-}
-
 // NewHistoryPath creates the directory, and returns the path for a new file in it.
 func NewHistoryPath() (string, error) {
-	dir, err := historyDirectory()
-	if err == nil {
-		err = os.MkdirAll(dir, 0o700)
-	}
+	dir, err := secretpath.Undo.Create()
 	if err != nil {
-		return "", hint.New(fmt.Errorf("create a private directory: %w", err), "set HOME, or on Linux XDG_CACHE_HOME, to a directory that you can write")
+		return "", err
 	}
 	unique := strings.ToLower(rand.Text()[:4]) // for two commands in one second
 	return filepath.Join(dir, "undo-etcd-"+notation.Stamp(time.Now())+"-"+unique+".db"), nil
@@ -47,7 +35,7 @@ func NewHistoryPath() (string, error) {
 
 // ExpireHistoryFiles removes old files. It ignores errors, because the next call tries again.
 func ExpireHistoryFiles() {
-	dir, err := historyDirectory()
+	dir, err := secretpath.Undo.Path()
 	if err != nil {
 		return
 	}
@@ -65,7 +53,7 @@ func ExpireHistoryFiles() {
 
 // RemoveHistoryFiles removes all files, and returns their paths.
 func RemoveHistoryFiles() (removed []string, _ error) {
-	dir, err := historyDirectory()
+	dir, err := secretpath.Undo.Path()
 	if err != nil { // NewHistoryPath has failed, too
 		return nil, nil
 	}

@@ -3,12 +3,12 @@ package archivecmd
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
+	"github.com/etcd-restore/etcd-restore/pkg/base/secretpath"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -19,19 +19,16 @@ const Cached = "keeps its downloads"
 
 // cacheDir returns the directory for these downloads, or "" if the user has no cache.
 func cacheDir() string {
-	dir, err := os.UserCacheDir()
-	if err != nil {
-		return ""
-	}
-	return filepath.Join(dir, "etcd-restore", "downloads")
+	dir, _ := secretpath.Downloads.Path()
+	return dir
 }
 
 // useCache lets an archive keep its downloads, if the command is Cached. An unencrypted archive in a directory is not
 // cached, because a second copy of its Secrets would save no download.
 func (f *Fetcher) useCache(a *archive.Archive, url string) {
 	remote := bucket.IsURL(url) && !strings.HasPrefix(url, "file:")
-	if a.Key.Encrypts() || remote {
-		a.Cache = f.cache
+	if f.cache != "" && (a.Key.Encrypts() || remote) {
+		a.Cache, _ = secretpath.Downloads.Create() // without the directory, nothing is cached
 	}
 }
 

@@ -2,6 +2,7 @@ package exitcode
 
 import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/base/secretpath"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
@@ -39,6 +40,7 @@ func Common() Table {
 		{Is: soundness.ErrAlarm, Code: Refused},
 		{Is: durable.ErrExists, Code: Refused},
 		{Is: durable.ErrNoSpace, Code: Refused},
+		{Is: secretpath.ErrExposed, Code: Refused},
 		{Is: etcdclient.ErrLearner, Code: Refused},
 		{Is: etcdclient.ErrDifferentClusters, Code: Refused},
 		{Is: restore.ErrTarget, Code: Refused},

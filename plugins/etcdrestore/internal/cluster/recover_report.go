@@ -87,6 +87,9 @@ func (r recoveryReport) Words() string {
 	}
 
 	r.printActions(&p)
+	for _, s := range r.Remedies {
+		p.Fact("Snapshot:", "%s", s.Snapshot)
+	}
 	printOpenChecks(&p, r.Check, r.Message)
 	p.Fact("Warning:", "%s", r.Warning)
 	p.Fact("Warning:", "%s", clip(output.Prefixed("kubectl fails: ", r.Kubectl), 3*(output.Columns-output.LabelWidth)))

@@ -114,8 +114,7 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 	case remedy.Compact:
 		s.Broken = fullDatabase(chosen.Plane)
 		s.Pause = "" // all members keep running
-		s.Snapshot = snapshotName(chosen.Plane)
-		s.Does = "save " + s.Snapshot + ", compact, defragment " + members + ", and disarm the alarm"
+		s.Does = "save a snapshot, compact, defragment " + members + ", and disarm the alarm"
 		s.Loses = "none of the current keys; older revisions remain only in that snapshot"
 		s.Takes = "each member pauses while it is defragmented, after the snapshot is downloaded"
 		s.WayBack = "none for the compaction; undo and restore can read the snapshot"

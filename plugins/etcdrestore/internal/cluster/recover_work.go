@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
+	"github.com/etcd-restore/etcd-restore/pkg/base/secretpath"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
@@ -123,11 +127,23 @@ func (r *recovering) rejoin(ctx context.Context, s *screen, chosen *remedy.Remed
 }
 
 func (r *recovering) compact(ctx context.Context, s *screen, chosen *remedy.Remedy) error {
+	dir, err := secretpath.Snapshots.Path()
+	if err != nil {
+		return err
+	}
+	s.Snapshot = filepath.Join(dir, snapshotName(chosen.Plane))
+	s.Notes = append(s.Notes, "the snapshot goes to "+s.Snapshot)
 	if err := r.confirm(ctx, s, chosen); err != nil {
 		return err
 	}
 
-	err := chosen.FreeSpace(ctx, r.fleet, s.Snapshot)
+	if _, err := secretpath.Snapshots.Create(); err != nil {
+		return err
+	}
+	err = chosen.FreeSpace(ctx, r.fleet, s.Snapshot)
+	if reason.IsLocal(err, durable.ErrNoSpace) || reason.IsLocal(err, fs.ErrPermission) {
+		return hint.New(err, "%s, and %s", secretpath.Snapshots.Elsewhere(), hint.Again())
+	}
 	r.report.Warning = stillFull(chosen)
 	if !errors.Is(err, remedy.ErrStillFull) {
 		return err

@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/base/secretpath"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/save"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
@@ -36,7 +37,9 @@ func NewCmdSave(streams cli.Streams, opts *cli.Options) *cobra.Command {
 		Annotations: map[string]string{cli.AnnotationCluster: "", archivecmd.OnNodes: ""},
 		Short:       "Save a snapshot, even if etcd is down (alias: backup)",
 		Long: `FILE is a path on this machine, or NODE:/PATH. Its default name contains the
-cluster and the time.
+cluster and the time. The default is in the current directory, unless git could
+commit it there: then it is in etcd-restore/snapshots in your configuration
+directory, such as ~/.config.
 
 While the quorum is intact, the snapshot comes from the member with the highest
 revision. Otherwise it is salvaged from the data directory with the most recent
@@ -166,7 +169,9 @@ func (o *SaveOptions) save(ctx context.Context, f *fleet.Fleet) error {
 	}
 
 	if o.File == "" {
-		o.File = snapshotName(plane)
+		if o.File, err = secretpath.NewSnapshot(ctx, snapshotName(plane)); err != nil {
+			return err
+		}
 		if err := o.checkFile(); err != nil {
 			return err
 		}
