@@ -15,8 +15,8 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
-	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
+	"github.com/etcd-restore/etcd-restore/pkg/restore/identity"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
 )
@@ -89,7 +89,7 @@ func Run(ctx context.Context, cfg Config) (out Outcome, err error) {
 	}()
 
 	begun := time.Now()
-	cluster, err := membership.New(member+"="+peerURL, member, nil)
+	cluster, err := identity.New(member+"="+peerURL, nil)
 	if err != nil {
 		return out, err
 	}

@@ -25,6 +25,10 @@ const (
 	DataInUse         Code = "data-in-use"          // a running etcd uses the data directory
 	TargetNotEmpty    Code = "target-not-empty"     // the target of a restore is not an empty directory
 	NoSpaceForRestore Code = "no-space-for-restore" // the disk has no space for the restored data
+	HostsDiffer       Code = "hosts-differ"         // restore is for one member of several, and another host could get another token or revision
+	MovingTime        Code = "moving-time"          // restore is for one member of several, and the point in time depends on the clock
+	RestoredBefore    Code = "restored-before"      // an earlier restore on this machine may have served with the same IDs or revisions
+	SecondCluster     Code = "second-cluster"       // restore would replace an old member while a member that it leaves out still runs
 	DataLoss          Code = "data-loss"            // a database cannot be repaired completely, and the user has not accepted the loss
 	NoMajority        Code = "no-majority"          // the directories to salvage are from fewer than half of the voters
 	OtherHistory      Code = "other-history"        // the directories to salvage, or their base, do not have the same history

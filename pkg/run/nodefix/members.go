@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
+	"github.com/etcd-restore/etcd-restore/pkg/restore/identity"
 )
 
 // withEtcd calls use with a client for the node's etcd.
@@ -84,15 +83,9 @@ const peerTimeout = 2 * time.Second
 
 // checkDown returns an error if something listens at a peer URL of a member. It may be healthy, or joining.
 func checkDown(ctx context.Context, m etcdclient.Member) error {
-	for _, raw := range m.PeerURLs {
-		u, err := url.Parse(raw)
-		if err != nil {
-			return err
-		}
-		if conn, err := (&net.Dialer{Timeout: peerTimeout}).DialContext(ctx, "tcp", u.Host); err == nil {
-			_ = conn.Close()
-			return fmt.Errorf("the member is not gone: %s accepts connections", raw)
-		}
+	probe := identity.Probe{Timeout: peerTimeout}
+	if address := probe.Running(ctx, identity.Addresses(m.PeerURLs)); address != "" {
+		return fmt.Errorf("the member is not gone: %s accepts connections", address)
 	}
 	return ctx.Err()
 }

@@ -2,9 +2,6 @@ package noderebuild
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -13,6 +10,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/contents"
+	"github.com/etcd-restore/etcd-restore/pkg/restore/identity"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
@@ -26,10 +24,11 @@ func (p *Plan) checkGone(ctx context.Context, host kubeadm.Node, old []contents.
 	if err != nil {
 		return err
 	}
-	if err := checkSilent(ctx, old, authority); err != nil {
+	probe := identity.Probe{Timeout: answerTimeout, CA: authority}
+	if err := checkSilent(ctx, old, probe); err != nil {
 		return err
 	}
-	if server := strings.TrimPrefix(p.Server(), "https://"); certificateAt(ctx, server) != nil {
+	if server := strings.TrimPrefix(p.Server(), "https://"); probe.Certificate(ctx, server) != nil {
 		return hint.New(fmt.Errorf("%w: an API server answers at %s", ErrAlive, server),
 			"check the old cluster: %s; then direct the endpoint to this machine, or give another one: --endpoint HOST:PORT", oldStatus())
 	}
@@ -62,14 +61,13 @@ func checkAsserted(old []contents.Machine, destroyed []string) error {
 }
 
 // checkSilent returns ErrAlive if an etcd with a certificate of the old cluster answers on one of the machines.
-func checkSilent(ctx context.Context, old []contents.Machine, authority *x509.Certificate) error {
-	errs := task.Map(old, func(m contents.Machine) (err error) {
-		for _, peer := range m.Peers {
-			if server := certificateAt(ctx, peer); server != nil && server.CheckSignatureFrom(authority) == nil {
-				err = hint.New(fmt.Errorf("%w: member %q answers at %s", ErrAlive, m.Label(), peer), "check the old cluster: %s", oldStatus())
-			}
+func checkSilent(ctx context.Context, old []contents.Machine, probe identity.Probe) error {
+	errs := task.Map(old, func(m contents.Machine) error {
+		peer := probe.Running(ctx, m.Peers)
+		if peer == "" {
+			return nil
 		}
-		return err
+		return hint.New(fmt.Errorf("%w: member %q answers at %s", ErrAlive, m.Label(), peer), "check the old cluster: %s", oldStatus())
 	})
 
 	for _, err := range errs {
@@ -82,24 +80,6 @@ func checkSilent(ctx context.Context, old []contents.Machine, authority *x509.Ce
 
 // answerTimeout is how long to wait for an answer of a server that should be gone.
 const answerTimeout = 2 * time.Second
-
-var errSeen = errors.New("seen")
-
-// certificateAt returns the certificate of a TLS server at HOST:PORT, nil if there is none. A load balancer without
-// servers does not send one.
-func certificateAt(ctx context.Context, address string) (server *x509.Certificate) {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	record := func(s tls.ConnectionState) error { // end the handshake here: next, a member would ask for a client certificate
-		server = s.PeerCertificates[0]
-		return errSeen
-	}
-	dialer := &tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true, VerifyConnection: record}} // nothing is sent to the server
-	if conn, err := dialer.DialContext(ctx, "tcp", address); err == nil {
-		conn.Close()
-	}
-	return server
-}
 
 // oldStatus returns the command that checks the old cluster. It lacks the user's --ssh, which names the new machines.
 func oldStatus() hint.Command {

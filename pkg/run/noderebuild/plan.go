@@ -22,6 +22,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/contents"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
+	"github.com/etcd-restore/etcd-restore/pkg/restore/identity"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
@@ -140,13 +141,11 @@ func Make(ctx context.Context, host kubeadm.Node, r Request) (*Plan, error) {
 		return nil, err
 	}
 
-	if p.Token, err = membership.NewToken(); err != nil {
-		return nil, err
-	}
-	cluster, err := p.cluster()
+	cluster, err := identity.New(p.initialCluster(), nil)
 	if err != nil {
 		return nil, err
 	}
+	p.Token = cluster.Token
 	p.ClusterID = fmt.Sprintf("%x", cluster.ID)
 
 	p.Archive = r.Archive
@@ -178,8 +177,11 @@ func checkVersion(f *snapshot.File) error {
 
 // cluster returns the new etcd cluster, which has only this member.
 func (p *Plan) cluster() (*membership.Cluster, error) {
-	return membership.New(p.Member+"="+peerURL(p.Address), p.Token, nil)
+	return membership.New(p.initialCluster(), p.Token, nil)
 }
+
+// initialCluster returns etcd's --initial-cluster for the new cluster.
+func (p *Plan) initialCluster() string { return p.Member + "=" + peerURL(p.Address) }
 
 // plan returns a new plan for the machine, with kubeadm's defaults.
 func (m Machine) plan() (*Plan, error) {

@@ -19,6 +19,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
+	"github.com/etcd-restore/etcd-restore/pkg/restore/identity"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
@@ -162,11 +163,14 @@ func Decide(ctx context.Context, in *snapshot.Input, b Basis) (Decided, error) {
 		}
 	}
 
-	if d.Token, err = membership.NewToken(); err != nil {
+	cluster, err := identity.New(d.InitialCluster, nil)
+	if err != nil {
 		return Decided{}, err
 	}
+	d.Token = cluster.Token
+	d.ClusterID = notation.IDField(cluster.ID)
 	d.ID = notation.NewRunID(b.Now, d.Token[len(d.Token)-4:])
-	notes, err := d.chooseRevision(f, path, b)
+	notes, err := d.chooseRevision(f, cluster, path, b)
 	if err != nil {
 		return Decided{}, err
 	}
@@ -201,13 +205,7 @@ func (d *Decision) chooseVersions(ctx context.Context, f *snapshot.File) error {
 }
 
 // chooseRevision chooses the first revision of the new cluster, by the same rule as all restores (I5).
-func (d *Decision) chooseRevision(f *snapshot.File, path string, b Basis) (notes []string, err error) {
-	cluster, err := d.Cluster()
-	if err != nil {
-		return nil, err
-	}
-	d.ClusterID = notation.IDField(cluster.ID)
-
+func (d *Decision) chooseRevision(f *snapshot.File, cluster *membership.Cluster, path string, b Basis) (notes []string, err error) {
 	r, err := restore.Decide(f, restore.Config{
 		Path: path, Cluster: cluster, SkipHashCheck: d.Snapshot.SkipHashCheck,
 		Bump:          restore.Bump{Mode: restore.BumpByData},
