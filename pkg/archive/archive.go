@@ -31,6 +31,9 @@ type Archive struct {
 	Sure   bool   // return the newest state even if nearly all keys are missing from it
 	Cache  string // directory that keeps the downloaded snapshots and segments, encrypted only if the archive is; "": none
 
+	// ReadsEmptied also lets Recall return a newest state that lacks nearly all keys. Unlike with Sure, [Past.Findings] reports it.
+	ReadsEmptied bool
+
 	damaged map[string]bool  // damaged snapshots and changes; nil before Overview
 	failed  map[string]error // why Recall could not read objects, by path; nil before its first failure
 	deleted []*Folder        // by Delete

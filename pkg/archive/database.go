@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/boltfile"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
@@ -272,6 +273,33 @@ func (d *database) enableAuth() error {
 		return err
 	}
 	return errors.Join(b.Put([]byte(schema.AuthEnabledKey), []byte{1}), d.commit())
+}
+
+// dropAlarms removes the alarms that a copy of state omits. Without such an alarm, it leaves the file unchanged.
+func (d *database) dropAlarms(state soundness.State) error {
+	if d.db == nil {
+		if err := d.open(); err != nil {
+			return err
+		}
+	}
+	if err := d.commit(); err != nil {
+		return err
+	}
+
+	var err error
+	if d.tx, err = d.db.Begin(true); err != nil {
+		return err
+	}
+	dropped, err := state.DropAlarms(d.tx.Bucket([]byte(schema.AlarmBucket)))
+	if err != nil {
+		return err
+	}
+	if dropped {
+		return d.commit()
+	}
+	err = d.tx.Rollback()
+	d.tx = nil
+	return err
 }
 
 // finish completes the file. It removes the unused space that bbolt has allocated after the last page.

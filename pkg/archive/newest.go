@@ -5,16 +5,69 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 )
 
-// CheckNewest returns an error if the result of Overview shows that the newest archived state cannot be restored.
-func (a *Archive) CheckNewest(lines []*Line) error {
+// CheckNewest is like [Archive.CheckRestore], but its time hardly grows with the archive, and it needs no key. lines is
+// the result of Overview. If the newest state is large or cannot be rebuilt here, CheckNewest only reads descriptions and
+// headers. These show neither an alarm, nor keys that were deleted after the last snapshot.
+func (a *Archive) CheckNewest(ctx context.Context, url string, lines []*Line) error {
+	newest, err := a.newestIntact(url, lines)
+	if err != nil {
+		return err
+	}
+
+	folder := newest.base(Moment{})
+	if len(folder.Changes) <= fewSegments && folder.Size <= fewBytes && !a.large {
+		if err := a.CheckRestore(ctx, url, nil); err == nil || IsVerdict(err) {
+			return err
+		}
+	}
+
+	reader, err := a.examiner(ctx, lines)
+	if err != nil {
+		return err
+	}
+	past, err := recaller{finder: finder{reader.lister(), lines}}.skim(ctx, folder)
+	if err != nil {
+		return err
+	}
+	defer past.Close()
+	return past.Findings(url).Check(soundness.Restore)
+}
+
+// skim returns the newest state, which follows the base of a folder, without its changes. So it cannot be written.
+func (r recaller) skim(ctx context.Context, folder *Folder) (*Past, error) {
+	base, err := r.ReadBase(ctx, folder)
+	if err != nil {
+		return nil, err
+	}
+
+	past := &Past{content: content{folder: folder, base: base, at: base.At}, archive: r.Archive, checked: map[string]*Users{}, tally: newTally(&base)}
+	past.State.Line = base.Line
+	past.State.Revision, past.State.Until = folder.Reach()
+	if err := r.noteNewer(ctx, past); err != nil {
+		return nil, err
+	}
+	if counted := base.Keys != nil && past.State.Revision == base.At.Revision; counted {
+		if err := r.checkLoss(ctx, past); err != nil {
+			return nil, err
+		}
+	}
+	return past, r.chooseUsers(ctx, past)
+}
+
+// newestIntact returns the newest timeline, or an error if the result of Overview shows that its end is lost.
+func (a *Archive) newestIntact(url string, lines []*Line) (*Line, error) {
 	open := where(lines, func(l *Line) bool { return !l.continued || a.Line != "" })
 	switch {
 	case len(open) == 0:
-		return fmt.Errorf("the timeline after %s has no intact snapshot", lines[len(lines)-1].Name)
+		last := lines[len(lines)-1]
+		return nil, hintEnd(fmt.Errorf("%.0wthe timeline after %s has no intact snapshot", ErrForged, last.Name), url, last)
 	case len(open) > 1:
-		return fmt.Errorf("both %s and %s seem to be the newest timeline", open[0].Name, open[1].Name)
+		return nil, finder{a.lister(), lines}.ambiguous(open)
 	}
 
 	_, _, _, reach := open[0].Ends()
@@ -28,9 +81,15 @@ func (a *Archive) CheckNewest(lines []*Line) error {
 		}
 	}
 	if highest > reach {
-		return fmt.Errorf("objects after revision %d are missing or damaged, although the archive ends at revision %d", reach, highest)
+		return nil, hintEnd(fmt.Errorf("%.0wobjects after revision %d are missing or damaged, although the archive ends at revision %d", ErrGap, reach, highest), url, open[0])
 	}
-	return nil
+	return open[0], nil
+}
+
+// hintEnd adds to an error the argument for the last intact state of a timeline.
+func hintEnd(err error, url string, l *Line) error {
+	_, _, _, end := l.Ends()
+	return hint.New(err, "the last state that is intact is %s", stateURL(url, l.Name, end))
 }
 
 // FolderState describes the objects after a base, as the store lists them.

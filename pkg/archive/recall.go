@@ -88,6 +88,7 @@ func (r recaller) once(ctx context.Context) (*Past, error) {
 		past.Older = past.base.Taken
 	}
 
+	past.asked = r.moment
 	past.State.Highest = Highest(r.listed)
 	past.Scheduled = past.standsAlone(line)
 	err = r.check(ctx, past)
@@ -113,8 +114,7 @@ func (r recaller) check(ctx context.Context, past *Past) (err error) {
 	m := r.moment
 	switch {
 	case m == Moment{}:
-		past.Newer, err = r.newer(ctx, past)
-		past.Rival = slices.ContainsFunc(r.listed, func(l *Line) bool { return l.Name == past.Newer })
+		err = r.noteNewer(ctx, past)
 	case !past.Last || !m.Time.After(past.State.Until):
 	case past.folder.thinned && m.Time.Sub(past.folder.Taken) <= time.Second: // status rounds the time of a snapshot up
 		past.Thinned = true
@@ -126,8 +126,25 @@ func (r recaller) check(ctx context.Context, past *Past) (err error) {
 		err = past.checkSnapshot(ctx)
 	}
 	if err == nil && m == (Moment{}) && !r.Sure {
-		err = r.checkLoss(ctx, past)
+		err = r.noteLoss(ctx, past)
 	}
+	return err
+}
+
+// noteLoss is like checkLoss, but with ReadsEmptied it only notes the loss in the state.
+func (r recaller) noteLoss(ctx context.Context, newest *Past) error {
+	err := r.checkLoss(ctx, newest)
+	if r.ReadsEmptied && errors.As(err, new(*lossError)) {
+		newest.emptied = err
+		return nil
+	}
+	return err
+}
+
+// noteNewer sets Newer and Rival of the newest state.
+func (r recaller) noteNewer(ctx context.Context, past *Past) (err error) {
+	past.Newer, err = r.newer(ctx, past)
+	past.Rival = slices.ContainsFunc(r.listed, func(l *Line) bool { return l.Name == past.Newer })
 	return err
 }
 

@@ -120,7 +120,8 @@ func (c *Config) dropAlarms(tx *bbolt.Tx, _ decision) error {
 
 // dropCorrupt removes the alarms CORRUPT that a copy of the snapshot omits.
 func dropCorrupt(tx *bbolt.Tx, d decision) error {
-	return d.state.DropAlarms(tx.Bucket([]byte(schema.AlarmBucket)))
+	_, err := d.state.DropAlarms(tx.Bucket([]byte(schema.AlarmBucket)))
+	return err
 }
 
 func (c *Config) dropAuth(tx *bbolt.Tx, _ decision) error {

@@ -7,6 +7,7 @@ import "context"
 type Input struct {
 	Path          string
 	SkipHashCheck bool // accept a database without a trailer
+	AllowCorrupt  bool `json:",omitempty"` // accept the alarm CORRUPT
 
 	// Sums are from an earlier step, and save the hash if the trailer confirms them. A later change of the file
 	// is then only noticed when it is transferred or staged.

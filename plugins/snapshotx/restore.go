@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -373,6 +374,7 @@ func (o *RestoreOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.Token, "initial-cluster-token", "", "`TOKEN` for the new cluster (default: random)")
 	fs.StringSliceVar(&o.AdvertisePeerURLs, "initial-advertise-peer-urls", nil, "peer `URLs` of the member (default: as in --initial-cluster)")
 	fs.BoolVar(&o.Config.SkipHashCheck, "skip-hash-check", false, "accept a file without SHA-256, or with a wrong one, after checking every page")
+	fs.BoolVar(&o.Config.AllowCorrupt, soundness.AllowFlag, false, command.AllowCorruptUsage)
 	o.BumpRevision.addFlags(fs, &o.MarkCompacted)
 	fs.Uint64("initial-memory-map-size", 0, "`N` is ignored; accepted for compatibility with etcdutl")
 

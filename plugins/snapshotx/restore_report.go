@@ -10,6 +10,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -291,5 +292,6 @@ func (o *RestoreOptions) commandFor(name string, plan *restore.Plan) string {
 	return c.Flag("initial-cluster", o.initialCluster()).Flag("initial-cluster-token", plan.Token).Flag("learner", o.Learners...).
 		Flag("bump-revision", fmt.Sprint(bump)).Flag("mark-compacted=", fmt.Sprint(bump > 0)).
 		Flag("expect-sha256", plan.Snapshot.SHA256).Flag("target-version", o.Config.TargetVersion).
-		When(o.Config.SkipHashCheck, "skip-hash-check").When(o.Config.Compact, "compact").When(o.Config.KeepAlarms, "keep-alarms").When(o.Config.ResetAuth, "reset-auth").String()
+		When(o.Config.SkipHashCheck, "skip-hash-check").When(o.Config.AllowCorrupt, soundness.AllowFlag).
+		When(o.Config.Compact, "compact").When(o.Config.KeepAlarms, "keep-alarms").When(o.Config.ResetAuth, "reset-auth").String()
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot/savefile"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -101,7 +102,7 @@ type SaveOptions struct {
 	File         string
 	Force        bool
 	StallTimeout time.Duration
-	From         snapshot.Input // --from and --skip-hash-check
+	From         snapshot.Input // --from, --skip-hash-check and --allow-corrupt
 
 	BumpRevision  BumpValue
 	MarkCompacted bool
@@ -116,6 +117,7 @@ func (o *SaveOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.From.Path, "from", "", "take the snapshot from a `FILE` or from an archive, URL[@MOMENT], instead of a member")
 	o.BumpRevision.addFlags(fs, &o.MarkCompacted)
 	fs.BoolVar(&o.From.SkipHashCheck, "skip-hash-check", false, "with --from: accept a file without SHA-256, or with a wrong one, after checking every page")
+	fs.BoolVar(&o.From.AllowCorrupt, soundness.AllowFlag, false, "with --from: accept data with the alarm CORRUPT, and remove that alarm from the copy")
 	fs.DurationVar(&o.StallTimeout, "stall-timeout", etcdclient.DefaultStallTimeout, "fail if the member sends nothing for this long")
 	o.flags = fs
 }
@@ -127,6 +129,9 @@ func (o *SaveOptions) Validate() error {
 	}
 	if o.From.SkipHashCheck && o.From.Path == "" {
 		return errors.New("--skip-hash-check is for a snapshot file: give it with --from")
+	}
+	if o.From.AllowCorrupt && o.From.Path == "" {
+		return errors.New("--allow-corrupt is for a snapshot file or an archive: give it with --from")
 	}
 	return o.BumpRevision.validate(o.MarkCompacted, o.flags != nil && o.flags.Changed("mark-compacted"))
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot/savefile"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/wrapping"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
@@ -143,10 +144,7 @@ func (o *SaveOptions) saveArchived(ctx context.Context, url, text string, report
 	}
 	defer past.Close()
 	reporter.Finish()
-	if err := archivecmd.Check(a, url, past, moment); err != nil {
-		return err
-	}
-	if err := archivecmd.CheckAuth(a, url, past, moment); err != nil {
+	if err := past.Findings(url).Check(soundness.Restore); err != nil {
 		return err
 	}
 	archivecmd.Warn(o.streams.ErrOut, past, moment)
@@ -250,14 +248,38 @@ func (o *SaveOptions) createOnStdout(ctx context.Context, from source, p *output
 	return err
 }
 
+// checkCopy returns an error if a restore would refuse the database that --from has given. Its hash is already checked.
+func (o *SaveOptions) checkCopy(name string, db *scratch.File) error {
+	f, err := snapshot.OpenAs(name, db.Part())
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	facts, err := f.Facts()
+	if err != nil {
+		return err
+	}
+
+	state := soundness.State{Name: name, Alarms: facts.Alarms, AllowCorrupt: o.From.AllowCorrupt}
+	return output.WithHint(state.Check(soundness.Restore), "%s, add: --%s", soundness.AlarmAdvice, soundness.AllowFlag)
+}
+
 // fill writes the complete snapshot to db, and returns the SHA-256 of its database.
 func (o *SaveOptions) fill(ctx context.Context, db *scratch.File, from source, p *output.Progress) (string, error) {
 	if err := from.write(db); err != nil {
 		return "", db.Explain(err)
 	}
 
+	if o.From.Path != "" {
+		if err := o.checkCopy(from.name, db); err != nil {
+			return "", err
+		}
+	}
+
 	bump := o.BumpRevision.bump()
-	made, raised, err := restore.Raise(ctx, db.OS(), restore.Config{Path: from.name, Bump: bump, MarkCompacted: o.raises(), Seen: from.seen})
+	made, raised, err := restore.Raise(ctx, db.OS(), restore.Config{
+		Path: from.name, Bump: bump, MarkCompacted: o.raises(), Seen: from.seen, Member: from.member, AllowCorrupt: o.From.AllowCorrupt,
+	})
 	if err == nil && made.Locked {
 		fmt.Fprintln(o.streams.ErrOut, "note: the lock of an unfinished restore is not copied: authentication is disabled, and the user root is removed")
 	}

@@ -1,12 +1,14 @@
 package snapshotx
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -19,15 +21,18 @@ func NewCmdStatus(streams Streams, opts *Options) *cobra.Command {
 		Use:   "status FILE",
 		Short: "Show revision, hash and size of a snapshot",
 		Long: `The output has the same fields and values as in etcdutl, including the number of
-live keys and the storage version. The command fails if a page is damaged, or if
-the SHA-256 is wrong or was cut off. FILE can also be a copy of member/snap/db,
+live keys and the storage version. FILE can also be a copy of member/snap/db,
 compressed with zstd or gzip, or - for standard input. It is never modified.
 
 -w json also shows the SHA-256, members, alarms, authentication, leases, the
 compacted revision, and whether the keys belong to a Kubernetes cluster.
 
 For the URL or directory of a continuous backup (an archive), the output lists
-the periods that can be restored, and any gaps.`,
+the periods that can be restored, and any gaps.
+
+If a restore would fail, the exit code is the same: 5 for damage, such as a
+wrong SHA-256, and 6 if it would be refused, as with the alarm CORRUPT. Of a
+large archive, or without the key, status reads only a part; verify reads all.`,
 		Example: `  etcdctl-snapshot-x status snapshot.db -w table
 
   # Does the SHA-256 at the end of the file match?
@@ -57,14 +62,12 @@ func (o *StatusOptions) Run(ctx context.Context) error {
 	}
 
 	var st *snapshot.Status
-	var damage error
+	var verdict error
 	err := o.readSnapshot(ctx, func(f *snapshot.File, p *output.Progress) (err error) {
 		if st, err = f.ReadStatus(ctx, snapshot.StatusOptions{Digest: true, Progress: p}); err != nil {
 			return err
 		}
-		if st.Trailer == snapshot.TrailerMismatched || f.LostTrailer() {
-			damage = f.TrailerError(st.SHA256, st.Trailer)
-		}
+		verdict = soundness.OfStatus(f, st).Check(soundness.Restore)
 		return nil
 	})
 	if err != nil {
@@ -74,8 +77,8 @@ func (o *StatusOptions) Run(ctx context.Context) error {
 	if err := statusResult(st).Print(o.streams.Out, o.Format); err != nil {
 		return err
 	}
-	if damage != nil {
-		return damage
+	if verdict != nil {
+		return verdict
 	}
 
 	if st.RaisedFrom > 0 && o.Format != output.JSON {
@@ -119,5 +122,5 @@ func (o *StatusOptions) archiveStatus(ctx context.Context, url string) error {
 	if err != nil {
 		return err
 	}
-	return listing.Result().Print(o.streams.Out, o.Format)
+	return cmp.Or(listing.Result().Print(o.streams.Out, o.Format), listing.Refusal)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -31,10 +32,14 @@ FILE can also be a copy of member/snap/db, which has no SHA-256, compressed with
 zstd or gzip, or - for standard input. It is never modified.
 
 For the URL or directory of a continuous backup (an archive), verify reads all
-snapshots and changes. The exit code is 1 if the key cannot read all of them.`,
+snapshots and changes. The exit code is 1 if the key cannot read all of them.
+
+The exit code is 6 if the data is intact, but a restore would refuse it: it has
+the alarm CORRUPT, or the newest state of the archive is ambiguous, or has lost
+nearly all keys or its authentication.`,
 		Example: `  etcdctl-snapshot-x verify snapshot.db
 
-  # In a backup job: 5 means damaged, 1 means that it could not be checked
+  # In a backup job: 5 means damaged, 6 refused, and 1 not checked
   etcdctl-snapshot-x verify snapshot.db --progress=none ||
     mail -s "snapshot.db: verify ended with exit code $?" ops`,
 		GroupID:     groupInspect,
@@ -70,10 +75,18 @@ func (o *VerifyOptions) Run(ctx context.Context) error {
 	var report *snapshot.Report
 	var verdict error
 	err := o.readSnapshot(ctx, func(f *snapshot.File, p *output.Progress) (err error) {
-		if report, err = f.Verify(ctx, p); err == nil {
-			verdict = report.TrailerError(!f.LostTrailer())
+		if report, err = f.Verify(ctx, p); err != nil {
+			return err
 		}
-		return err
+		state, err := soundness.OfFile(ctx, f)
+		if state.Damage == nil && !report.OK() {
+			state.Damage = output.WithHint(fmt.Errorf("%s: %w", o.name(), errFindings), useAnother)
+		}
+		if state.Damage == nil && err != nil { // otherwise the damage is the cause
+			return err
+		}
+		verdict = state.Check(soundness.Restore)
+		return nil
 	})
 	if err != nil {
 		return err
@@ -83,9 +96,6 @@ func (o *VerifyOptions) Run(ctx context.Context) error {
 		fmt.Fprint(o.streams.Out, findings(report))
 	}
 
-	if verdict == nil && !report.OK() {
-		verdict = output.WithHint(fmt.Errorf("%s: %w", o.name(), errFindings), useAnother)
-	}
 	if err := verifyResult(o.name(), report, verdict == nil).Print(o.streams.Out, o.Format); err != nil {
 		return err
 	}
@@ -135,9 +145,11 @@ func verifyResult(name string, r *snapshot.Report, ok bool) output.Result {
 // verifiedArchive is the output of verify -w json for an archive.
 type verifiedArchive struct {
 	URL     string         `json:"url"`
-	OK      bool           `json:"ok"`                // everything was checked, and is intact
-	Damaged bool           `json:"damaged,omitempty"` // at least one snapshot is damaged; if neither this nor ok is true, some could not be checked
+	OK      bool           `json:"ok"`                // everything was checked and is intact, and the newest state can be restored
+	Damaged bool           `json:"damaged,omitempty"` // at least one snapshot is damaged; without this, ok and unrestorable, some could not be checked
 	Bases   []verifiedBase `json:"bases"`
+
+	Unrestorable string `json:"unrestorable,omitempty"` // why a restore of the newest state would fail, although no snapshot is damaged
 
 	stale string // a line with a warning about the age of the archive, or ""
 }
@@ -203,8 +215,24 @@ func (o *VerifyOptions) verifyArchive(ctx context.Context, url string) error {
 		}
 		report.Bases = append(report.Bases, b)
 	})
-	reporter.Finish()
 	if err != nil {
+		return err
+	}
+
+	var refusal error
+	if !report.Damaged && unchecked == nil {
+		switch err := a.CheckRestore(ctx, url, reporter); {
+		case archive.IsVerdict(err):
+			refusal = err
+			report.OK = false
+			report.Unrestorable = err.Error()
+		case err != nil && report.OK:
+			unchecked = err
+			report.OK = false
+		}
+	}
+	reporter.Finish()
+	if err := ctx.Err(); err != nil {
 		return err
 	}
 
@@ -222,6 +250,8 @@ func (o *VerifyOptions) verifyArchive(ctx context.Context, url string) error {
 	switch {
 	case report.Damaged:
 		return output.WithHint(fmt.Errorf("%s: %w", url, errArchiveFindings), "the rest can still be restored. To list it: %s", hint.Archive("status", url))
+	case refusal != nil:
+		return refusal
 	case unchecked != nil:
 		err := fmt.Errorf("%s: %w: %w", url, errUnchecked, unchecked)
 		if output.HintOf(err) != "" {
@@ -265,9 +295,14 @@ func (r verifiedArchive) result() output.Result {
 		}
 	}
 
+	if r.Unrestorable != "" {
+		bad++
+		t.Add("NEWEST", output.Wrap("the newest state cannot be restored: "+r.Unrestorable, 68)...)
+	}
+
 	verdict := "OK"
 	switch {
-	case r.Damaged:
+	case r.Damaged, r.Unrestorable != "":
 		verdict = "NOT OK"
 	case unread > 0:
 		verdict = fmt.Sprintf("NOT ALL READ (another key is needed for %d)", unread)

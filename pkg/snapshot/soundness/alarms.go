@@ -37,10 +37,11 @@ func (s State) Drops(a snapshot.Alarm) bool {
 	return s.Clears(a) || a.Alarm == schema.AlarmCorrupt && s.AllowCorrupt
 }
 
-// DropAlarms removes the alarms that [State.Drops] reports from the bucket of alarms, which may be nil.
-func (s State) DropAlarms(b *bbolt.Bucket) error {
+// DropAlarms removes the alarms that [State.Drops] reports from the bucket of alarms, which may be nil. It reports
+// whether there were any.
+func (s State) DropAlarms(b *bbolt.Bucket) (bool, error) {
 	if b == nil {
-		return nil
+		return false, nil
 	}
 
 	var keys [][]byte
@@ -52,13 +53,13 @@ func (s State) DropAlarms(b *bbolt.Bucket) error {
 		return err
 	})
 	if err != nil {
-		return err
+		return false, err
 	}
 
 	for _, k := range keys {
 		if err := b.Delete(k); err != nil {
-			return err
+			return false, err
 		}
 	}
-	return nil
+	return len(keys) > 0, nil
 }

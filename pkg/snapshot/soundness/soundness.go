@@ -5,8 +5,8 @@ package soundness
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
@@ -15,6 +15,9 @@ import (
 
 // AllowFlag is the flag with which the user accepts data that has the alarm CORRUPT.
 const AllowFlag = "allow-corrupt"
+
+// AlarmAdvice is the beginning of a hint for [ErrAlarm]. The way to accept the data follows it.
+const AlarmAdvice = "use a backup from before the alarm. If this one is from another member, or you accept that values may be wrong"
 
 // ErrAlarm is returned for data that may be from a member for which etcd had raised the alarm CORRUPT.
 var ErrAlarm = reason.New(reason.AlarmCorrupt, "has the alarm CORRUPT")
@@ -58,7 +61,9 @@ func (s State) Check(use Use) error {
 }
 
 // Doubts returns the findings about the keys that [Read] tolerates, so that a reader can show them.
-func (s State) Doubts() error { return errors.Join(s.Emptied, s.alarmError()) }
+func (s State) Doubts() []error {
+	return slices.DeleteFunc([]error{s.Emptied, s.alarmError()}, func(err error) bool { return err == nil })
+}
 
 func (s State) alarmError() error {
 	alarm, found := s.ownAlarm()
@@ -73,8 +78,7 @@ func (s State) alarmError() error {
 	case s.Member:
 		why = fmt.Sprintf("it is from member %x, which had other data than the majority", alarm.MemberID)
 	}
-	return hint.New(fmt.Errorf("%s %w: %s", s.Name, ErrAlarm, why),
-		"use a backup from before the alarm. If this one is from another member, or you accept that values may be wrong, restore it with: --%s", AllowFlag)
+	return hint.New(fmt.Errorf("%s %w: %s", s.Name, ErrAlarm, why), "%s, restore it with: --%s", AlarmAdvice, AllowFlag)
 }
 
 // OfFile reads the alarms of a snapshot, and compares its SHA-256. A copy of a member's database never had one.

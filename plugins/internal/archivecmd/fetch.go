@@ -22,6 +22,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -57,9 +59,10 @@ type Fetcher struct {
 	access   *Access
 	program  string // name of the running program
 	progress func() archive.Progress
-	cache    string   // directory for downloads; "" unless the command is Cached
-	restores bool     // the command plans, runs or tests a restore
-	piped    []string // the pipes that were read, and "-"
+	cache    string        // directory for downloads; "" unless the command is Cached
+	restores bool          // the command plans, runs or tests a restore
+	use      soundness.Use // of the states by the command
+	piped    []string      // the pipes that were read, and "-"
 
 	logged     sync.Once // the user was informed which key is used
 	notedCache sync.Once // the user was informed about unencrypted downloads
@@ -166,6 +169,7 @@ func (f *Fetcher) replace(cmd *cobra.Command, args []string) (fetched bool, err 
 	_, whole := cmd.Annotations[Whole]
 	_, onNodes := cmd.Annotations[OnNodes]
 	f.restores = slices.Contains([]string{"plan", "restore", "recover", "rebuild", "drill"}, cmd.Name())
+	f.use = useBy(cmd)
 	if _, cached := cmd.Annotations[Cached]; cached {
 		f.cache = cacheDir()
 	}
@@ -207,6 +211,17 @@ func (f *Fetcher) replace(cmd *cobra.Command, args []string) (fetched bool, err 
 		fetched = true
 	}
 	return fetched, nil
+}
+
+// useBy returns what a command does with a state. Unless it is listed here, it gets the verdict of a restore.
+func useBy(cmd *cobra.Command) soundness.Use {
+	switch cmd.Name() {
+	case "ls", "get", "diff", "log", "hashkv", "check-encryption":
+		return soundness.Read
+	case "undo":
+		return soundness.Undo
+	}
+	return soundness.Restore
 }
 
 // takesURL reports whether a command takes the URL of a server. Hidden commands get peer URLs and whole command lines
@@ -313,31 +328,17 @@ func (a *Access) URL(path string) string {
 	return root
 }
 
-// Newest calls use with a snapshot of the newest state, if the snapshot at path is an earlier moment of an
-// archive. It removes the file afterwards.
-func (a *Access) Newest(ctx context.Context, path string, use func(file string) error) error {
+// VisitLatest is [archive.Archive.VisitLatest] for the archive of the snapshot at path. It does nothing unless that
+// snapshot is an earlier moment of an archive.
+func (a *Access) VisitLatest(ctx context.Context, path string, visit func(*snapshot.File) error) (lost, err error) {
 	if a.Later(path) == 0 {
-		return nil
+		return nil, nil
 	}
-
-	file := path + ".newest"
 	place, err := a.Open(ctx, a.URL(path))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	place.Sure = true
-
-	out, err := os.OpenFile(file, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	defer os.Remove(file)
-	defer out.Close()
-
-	if _, err := place.Rebuild(ctx, archive.Moment{}, out, a.fetcher.progress()); err != nil {
-		return err
-	}
-	return use(file)
+	return place.VisitLatest(ctx, a.Past(path).State.Until, a.fetcher.progress(), visit)
 }
 
 // Name returns the name of the snapshot at path for the user. It also works as an argument, to fetch the
@@ -367,6 +368,7 @@ func (f *Fetcher) recall(ctx context.Context, access *Access, url, text string, 
 		return "", err
 	}
 	a.Sure = text != ""
+	a.ReadsEmptied = true // the findings decide
 	f.useCache(a, url)
 
 	recall := a.Recall
@@ -378,11 +380,8 @@ func (f *Fetcher) recall(ctx context.Context, access *Access, url, text string, 
 		return "", ExplainKey(ctx, access, a, url, err)
 	}
 
-	err = Check(a, url, past, moment)
-	if err == nil && f.restores {
-		err = CheckAuth(a, url, past, moment)
-	}
-	if err != nil {
+	findings := past.Findings(url)
+	if err := findings.Check(f.use); err != nil {
 		past.Close()
 		return "", err
 	}
@@ -393,6 +392,7 @@ func (f *Fetcher) recall(ctx context.Context, access *Access, url, text string, 
 	}
 
 	fmt.Fprintf(f.streams.ErrOut, "%s: %s\n", output.Clean(url), past.State)
+	WarnOfDoubts(f.streams.ErrOut, findings)
 	warnOfChanges(f.streams.ErrOut, past, moment)
 	if f.restores {
 		describeUsers(f.streams.ErrOut, past.Users)

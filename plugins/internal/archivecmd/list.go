@@ -29,6 +29,7 @@ type Listing struct {
 	Beyond *Beyond `json:"beyondPolicy,omitempty"` // timelines that are kept although they are older than the recorded policy
 
 	Snapshots []ListedSnapshot `json:"-"` // the oldest first
+	Refusal   error            `json:"-"` // the error with which a restore of the newest state would fail; nil if none is known
 }
 
 type archiveLineOf struct {
@@ -71,8 +72,11 @@ func ReadListing(ctx context.Context, access *Access, url string) (*Listing, err
 	}
 
 	st := &Listing{URL: url, Lost: a.Lost(), SoftDeleted: a.SoftDeleted(), Risks: a.Risks(ctx, false), WriteOnlyKey: a.Key.Encrypts() && !a.Key.Reads()}
-	if err := a.CheckNewest(lines); err != nil {
+	if err := a.CheckNewest(ctx, url, lines); archive.IsVerdict(err) {
+		st.Refusal = err
 		st.Unrestorable = err.Error()
+	} else if err != nil && !errors.Is(err, archive.ErrKey) { // the timelines report a wrong key
+		return nil, err
 	}
 	for _, why := range damaged {
 		st.Damaged = append(st.Damaged, why.Error())

@@ -1,13 +1,14 @@
 package archivecmd
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/backup/inventory"
-	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -21,6 +22,18 @@ func formatTime(t time.Time) string { return t.Local().Format("2006-01-02 15:04:
 func Warn(w io.Writer, past *archive.Past, moment archive.Moment) {
 	warnOfChanges(w, past, moment)
 	describeUsers(w, past.Users)
+}
+
+// WarnOfDoubts prints why a restore would refuse the keys of a state that is only read.
+func WarnOfDoubts(w io.Writer, state soundness.State) {
+	for _, doubt := range state.Doubts() {
+		text := doubt.Error()
+		var loss interface{ Before() string }
+		if errors.As(doubt, &loss) {
+			text += ". The state before that is " + output.Quote(loss.Before())
+		}
+		fmt.Fprintf(w, "warning: %s\n", output.Clean(text))
+	}
 }
 
 // warnOfChanges prints a warning if the state for a moment may lack changes.
@@ -76,43 +89,4 @@ func exactURL(url string, past *archive.Past, moment archive.Moment) string {
 		return url + "@" + moment.Time.UTC().Format(time.RFC3339Nano)
 	}
 	return fmt.Sprintf("%s@%s", url, archive.Moment{Revision: past.State.Revision})
-}
-
-// Check returns an error if the archive may have a better state for a moment than past. The user then has to name a revision.
-func Check(a *archive.Archive, url string, past *archive.Past, moment archive.Moment) error {
-	root, _ := archive.SplitLine(url)
-	found := revisionURL(url, past, past.State.Revision)
-	wantsNewest := moment == archive.Moment{} && !a.Sure
-
-	switch {
-	case past.Misdated:
-		return output.WithHint(fmt.Errorf("%.0wthe clock of an archiver was wrong, so the state of %s in %s is unknown: an earlier snapshot has a later time", archive.ErrAmbiguous, moment, url),
-			"select a revision, such as the one that has this time: %s", found)
-	case wantsNewest && len(a.SoftDeleted()) > 0:
-		return output.WithHint(fmt.Errorf("%.0wthe newest state in %s is unknown: soft delete keeps objects that were deleted or overwritten, and they cannot be read yet", archive.ErrAmbiguous, url),
-			"use the last state that can be read, %s, or bring the objects back: %s", found, hint.Archive("repair", root))
-	case wantsNewest && past.Rival:
-		return output.WithHint(fmt.Errorf("%w: the newest timeline in %s ends at revision %d, but %s has later changes", archive.ErrAmbiguous, root, past.State.Revision, past.Newer),
-			"choose one: %s, or %s", hint.Path(root+"/"+past.Newer), found)
-	}
-	return nil
-}
-
-// CheckAuth returns an error if a restore of past would turn authentication off, unless the user has selected that state by
-// its revision or with @now.
-func CheckAuth(a *archive.Archive, url string, past *archive.Past, moment archive.Moment) error {
-	selected := a.Sure && moment.Time.IsZero()
-	if !past.Users.AuthLost || selected {
-		return nil
-	}
-	return output.WithHint(fmt.Errorf("%.0wa restore of revision %d in %s would turn authentication off: the cluster had enabled it, but no usable snapshot has the user root",
-		archive.ErrAmbiguous, past.State.Revision, url),
-		"use the last state before auth enable: %s\nor block all clients until you have added the users again and run etcdctl auth enable, and use: %s",
-		revisionURL(url, past, past.Users.BeforeAuth), revisionURL(url, past, past.State.Revision))
-}
-
-// revisionURL returns the argument that selects a revision in the timeline of past.
-func revisionURL(url string, past *archive.Past, revision int64) string {
-	root, _ := archive.SplitLine(url)
-	return hint.Path(fmt.Sprintf("%s/%s@%s", root, past.State.Line, archive.Moment{Revision: revision}))
 }

@@ -24,3 +24,6 @@ func otherLossFlag(cmd *cobra.Command, typed string) string {
 	}
 	return ""
 }
+
+// AllowCorruptUsage describes the flag with which a restore accepts the alarm CORRUPT.
+const AllowCorruptUsage = "accept a snapshot with the alarm CORRUPT, although its values may be wrong"

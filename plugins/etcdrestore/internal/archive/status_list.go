@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/backup/inventory"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
@@ -96,7 +97,7 @@ func statusOfList(all []listedBackup, now time.Time) (*archiveStatus, error) {
 	}
 
 	first := all[0]
-	if isUnrestorable(first.err) {
+	if errors.Is(first.err, archive.ErrEmpty) {
 		return nil, fmt.Errorf("%w%.0w", first.err, archivers.ErrNotCurrent)
 	}
 	if first.Writer == nil {

@@ -11,15 +11,19 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/archivers"
 )
 
-// verdict returns archivers.ErrNotCurrent if a backup is behind, or if its newest state cannot be restored.
+// verdict returns the error of a restore if the newest state of a backup cannot be restored, and otherwise
+// archivers.ErrNotCurrent if a backup is behind.
 func (a *archiveStatus) verdict() error {
-	if len(a.Nodes) > 0 && a.Late {
-		return hint.New(fmt.Errorf("%w: NOT ARCHIVING", archivers.ErrNotCurrent), "fix the cause that the output names; the archivers then continue by themselves")
-	}
 	for _, b := range a.Backups {
 		if err := b.checkNewest(); err != nil {
 			return err
 		}
+	}
+
+	if len(a.Nodes) > 0 && a.Late {
+		return hint.New(fmt.Errorf("%w: NOT ARCHIVING", archivers.ErrNotCurrent), "fix the cause that the output names; the archivers then continue by themselves")
+	}
+	for _, b := range a.Backups {
 		if err := b.checkWriter(a.Time, len(a.Nodes) > 0); err != nil {
 			return err
 		}
@@ -27,25 +31,24 @@ func (a *archiveStatus) verdict() error {
 	return nil
 }
 
-// checkNewest returns an error if the newest state is known to be lost. A backup that this machine cannot reach is not.
+// checkNewest returns an error if the newest state is known to be lost or refused. A backup that this machine cannot reach is not.
 func (b listedBackup) checkNewest() error {
-	var why string
-	switch {
-	case b.Content != nil:
-		why = b.Content.Unrestorable
-	case isUnrestorable(b.err):
-		why = b.Error
+	why := b.err
+	if b.Content != nil {
+		why = b.Content.Refusal
 	}
-	if why == "" {
+
+	err := fmt.Errorf("the newest state in %s cannot be restored: %w", b.Location, why)
+	switch {
+	case errors.Is(why, archive.ErrEmpty):
+		err = fmt.Errorf("%w: %w", archivers.ErrNotCurrent, err)
+	case errors.Is(why, archive.ErrForged), errors.Is(why, archive.ErrGap):
+	case archive.IsVerdict(why):
+		return err
+	default:
 		return nil
 	}
-	return hint.New(fmt.Errorf("%w: the newest state in %s cannot be restored: %s", archivers.ErrNotCurrent, b.Location, why),
-		"a running archiver replaces missing objects within minutes. If this error remains, take a snapshot now: %s", hint.Plugin("save", "snapshot.db"))
-}
-
-// isUnrestorable reports whether the error of a listing shows that the archive has no state that can be restored.
-func isUnrestorable(err error) bool {
-	return errors.Is(err, archive.ErrEmpty) || errors.Is(err, archive.ErrForged) || errors.Is(err, archive.ErrGap)
+	return hint.New(err, "a running archiver replaces missing objects within minutes. If this error remains, take a snapshot now: %s", hint.Plugin("save", "snapshot.db"))
 }
 
 // checkWriter returns an error if the nodes know the backup, but no longer write it. archiving is true if archivers run.

@@ -45,25 +45,16 @@ func (o *RebuildOptions) Words() string {
 // CheckLater returns an error if the snapshot at path is from an earlier point in time of an archive,
 // and machines have joined the control plane since then that the user did not name as destroyed.
 func (o *RebuildOptions) CheckLater(ctx context.Context, archives *archivecmd.Access, path string, say func(format string, args ...any)) error {
-	var refused error
-	err := archives.Newest(ctx, path, func(file string) error {
-		newest, err := snapshot.OpenContext(ctx, file)
-		if err != nil {
-			return err
-		}
-		defer newest.Close()
-		refused = noderebuild.CheckDestroyed(ctx, newest, o.Destroyed)
-		return nil
+	lost, err := archives.VisitLatest(ctx, path, func(latest *snapshot.File) error {
+		return noderebuild.CheckDestroyed(ctx, latest, o.Destroyed)
 	})
-
-	if err != nil && ctx.Err() == nil { // the newest state may be damaged
-		say("warning: it is not known which machines have joined the control plane since that point in time: %v. These machines must not run with their data again either", err)
-		return nil
+	if err != nil && !errors.Is(err, noderebuild.ErrAlive) {
+		return hint.Default(fmt.Errorf("find the machines that have joined the control plane since that point in time: %w", err), "%s", hint.Again())
 	}
-	if err != nil {
-		return err
+	if err == nil && lost != nil {
+		say("warning: the archive only shows the machines up to its last intact state: %v. Machines that have joined since then must not run with their data again either", lost)
 	}
-	return refused
+	return err
 }
 
 // ReadConfig returns the content of the file in --kubeadm-config, or "".

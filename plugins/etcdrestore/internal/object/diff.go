@@ -12,9 +12,11 @@ import (
 	kubeschema "k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/kubediff"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
@@ -38,7 +40,8 @@ create, such as endpoints and the pods of Deployments. Encrypted values are
 compared as stored, unless you give --encryption-provider-config.
 
 Nothing is changed. The exit code is 0 even if there are differences. It is 1 if
-the API server refuses to list a selected resource.`,
+the API server refuses to list a selected resource, 2 if neither side has the
+resource or the namespace, and 5 if the SHA-256 of a snapshot is wrong.`,
 		Example: `  # What would a restore bring back, remove and change now?
   kubectl etcd-restore diff snapshot.db --live
 
@@ -209,9 +212,6 @@ func (o *DiffOptions) compare(ctx context.Context, d *diffReport) (err error) {
 		err = o.compareOther(ctx, snapshot, d)
 	}
 
-	if len(d.Changes)+d.tally.Total().Noise == 0 && !snapshot.has(*o.Namespace) { // without any difference, the other side does not have the namespace either
-		d.Skipped = append(d.Skipped, "namespace "+*o.Namespace+", which neither side has")
-	}
 	if advice := o.keys.howToDecrypt(snapshot.index, d.encrypted); advice != "" && o.Form == formDiff {
 		fmt.Fprintf(o.streams.ErrOut, "hint: %s\n", output.Clean(advice))
 	}
@@ -240,7 +240,30 @@ func (o *DiffOptions) compareOther(ctx context.Context, snapshot *indexed, d *di
 	if err := kubediff.Compare(ctx, snapshot.index, other.index, o.etcdOptions(), d.add); err != nil {
 		return snapshot.file.Explain(err)
 	}
-	return other.file.Unchanged()
+	if err := other.file.Unchanged(); err != nil {
+		return err
+	}
+	return o.checkNamespace(snapshot, d, func(namespace string) (bool, error) { return other.has(namespace), nil })
+}
+
+// checkNamespace returns an error if neither side has the namespace of -n, because the result would read as "no
+// difference". It follows the comparison. otherHas is only called if that has not shown the answer.
+func (o *DiffOptions) checkNamespace(snapshot *indexed, d *diffReport, otherHas func(namespace string) (bool, error)) error {
+	namespace := *o.Namespace
+	if len(d.Changes)+d.tally.Total().Noise > 0 || snapshot.has(namespace) {
+		return nil
+	}
+
+	found, err := otherHas(namespace)
+	if found {
+		return nil
+	}
+	list := hint.Plugin("ls", o.Snapshot, "namespaces")
+	if err != nil {
+		return output.WithHint(fmt.Errorf("namespace %q is not in %s, and it is unknown whether the cluster has it: %w", namespace, o.Snapshot, err),
+			"list the namespaces in the snapshot: %s", list)
+	}
+	return exitcode.Usage(output.WithHint(fmt.Errorf("namespace %q %w on either side", namespace, kubeobject.ErrNotFound), "list the namespaces in the snapshot: %s", list))
 }
 
 func (o *DiffOptions) options() kubediff.Options {
@@ -382,6 +405,10 @@ func (o *DiffOptions) open(ctx context.Context, path string) (_ *indexed, err er
 			f.Close()
 		}
 	}()
+
+	if err := checkValues(ctx, f, soundness.Read, o.streams.ErrOut); err != nil {
+		return nil, err
+	}
 
 	reporter := &cli.SlowProgress{Reporter: o.Reporter(o.streams)}
 	defer reporter.Finish()

@@ -9,6 +9,9 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	kubeschema "k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
@@ -49,7 +52,18 @@ func (o *DiffOptions) compareLive(ctx context.Context, s *indexed, d *diffReport
 		d.Skipped = append(d.Skipped, why.Error())
 		d.incomplete = d.incomplete || errors.Is(why, kubediff.ErrUnlisted)
 	}
-	return s.file.Explain(cli.PlainError(config.Host, err))
+	if err != nil {
+		return s.file.Explain(cli.PlainError(config.Host, err))
+	}
+
+	return o.checkNamespace(s, d, func(namespace string) (bool, error) {
+		namespaces := live.Dynamic.Resource(kubeschema.GroupVersionResource{Version: "v1", Resource: "namespaces"})
+		_, err := namespaces.Get(ctx, namespace, metav1.GetOptions{})
+		if apierrors.IsNotFound(err) {
+			return false, nil
+		}
+		return err == nil, cli.PlainError(config.Host, err)
+	})
 }
 
 // EtcdOptions are the flags for connecting to an etcd directly.
@@ -118,6 +132,15 @@ func storedCRDs(ctx context.Context, client *etcdclient.Client, endpoints []stri
 	return nil, errors.Join(errs...)
 }
 
+// hasKey reports whether the member at endpoint has a key.
+func hasKey(ctx context.Context, client *etcdclient.Client, endpoint, key string) (found bool, err error) {
+	_, err = client.Keys(ctx, endpoint, key, func(k etcdclient.Key) error {
+		found = found || string(k.Key) == key
+		return nil
+	})
+	return found, err
+}
+
 // compareEtcd compares the snapshot with the keys of a live etcd.
 func (o *DiffOptions) compareEtcd(ctx context.Context, s *indexed, d *diffReport) error {
 	endpoints, err := etcdclient.ParseEndpoints(o.Endpoints)
@@ -148,7 +171,12 @@ func (o *DiffOptions) compareEtcd(ctx context.Context, s *indexed, d *diffReport
 			return client.Values(ctx, endpoint, keys, revision, visit)
 		}
 		d.Other = endpoint
-		return s.file.Explain(kubediff.Compare(ctx, s.index, other, o.etcdOptions(), d.add))
+		if err := kubediff.Compare(ctx, s.index, other, o.etcdOptions(), d.add); err != nil {
+			return s.file.Explain(err)
+		}
+		return o.checkNamespace(s, d, func(namespace string) (bool, error) {
+			return hasKey(ctx, client, endpoint, s.index.Prefix+"/namespaces/"+namespace)
+		})
 	}
 
 	err = errors.Join(errs...)

@@ -26,7 +26,7 @@ type diffReport struct {
 	OtherKeys  int          `json:"otherKeys"` // number of keys of other programs that differ
 	Changes    []diffChange `json:"changes"`
 	Warnings   []string     `json:"warnings"`
-	Skipped    []string     `json:"skipped"` // resources and namespaces that were not compared, with the reason
+	Skipped    []string     `json:"skipped"` // resources that were not compared, with the reason
 	tally      kubediff.Tally
 	all        bool // noise is listed, too
 	spec       bool // noise includes all changes that no user can have made

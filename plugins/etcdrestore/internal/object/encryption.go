@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/etcd-restore/etcd-restore/pkg/backup/undosource"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
@@ -20,6 +19,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/kube/encryption"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
@@ -98,7 +98,7 @@ func (o *CheckEncryptionOptions) check(ctx context.Context, path string, source 
 		return nil, err
 	}
 	defer f.Close()
-	if err := undosource.CheckHash(ctx, f, path); err != nil {
+	if _, err := soundness.CheckValues(ctx, f, soundness.Read); err != nil {
 		return nil, err
 	}
 	view, err := f.Keyspace()

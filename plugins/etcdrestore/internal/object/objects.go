@@ -4,6 +4,7 @@ package object
 import (
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"strings"
 
@@ -11,12 +12,13 @@ import (
 	"github.com/spf13/pflag"
 	kubeschema "k8s.io/apimachinery/pkg/runtime/schema"
 
-	"github.com/etcd-restore/etcd-restore/pkg/backup/undosource"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/kubeobject"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -32,6 +34,7 @@ type ObjectsOptions struct {
 
 	streams    cli.Streams
 	checksHash bool     // the values may go into a cluster, and a damaged one can still be decoded
+	writes     bool     // the command writes them into a cluster itself
 	keys       *keyring // nil: encrypted objects cannot be read
 }
 
@@ -65,7 +68,11 @@ func (o *ObjectsOptions) readSnapshot(ctx context.Context, read func(*snapshot.F
 	defer f.Close()
 
 	if o.checksHash {
-		if err := undosource.CheckHash(ctx, f, o.Snapshot); err != nil {
+		use := soundness.Read
+		if o.writes {
+			use = soundness.Undo
+		}
+		if err := checkValues(ctx, f, use, o.streams.ErrOut); err != nil {
 			return err
 		}
 	}
@@ -80,6 +87,15 @@ func (o *ObjectsOptions) readSnapshot(ctx context.Context, read func(*snapshot.F
 		return f.Judge(ctx, f.Explain(err))
 	}
 	return f.Unchanged()
+}
+
+// checkValues returns an error if the values in f must not be put to a use. Otherwise it prints the doubts about them.
+func checkValues(ctx context.Context, f *snapshot.File, use soundness.Use, errOut io.Writer) error {
+	state, err := soundness.CheckValues(ctx, f, use)
+	if err == nil {
+		archivecmd.WarnOfDoubts(errOut, state)
+	}
+	return err
 }
 
 // isPlain reports whether the snapshot is known to contain no Kubernetes objects.

@@ -42,7 +42,7 @@ type SaveFunc func(ctx context.Context, nodes cli.ClusterOptions) (file string, 
 func NewCmdUndo(streams cli.Streams, opts *cli.Options, save SaveFunc) *cobra.Command {
 	o := &UndoOptions{
 		save:           save,
-		ObjectsOptions: ObjectsOptions{Options: opts, streams: streams, checksHash: true},
+		ObjectsOptions: ObjectsOptions{Options: opts, streams: streams, checksHash: true, writes: true},
 		Nodes:          nodeOptions(opts, streams),
 	}
 	cmd := &cobra.Command{
