@@ -8,6 +8,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/backup/undosource"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
+	"github.com/etcd-restore/etcd-restore/pkg/restore/identity"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
@@ -24,6 +25,10 @@ func exitTable() exitcode.Table {
 		{Is: drill.ErrDiffers, Code: exitcode.Integrity},
 		{Is: errSplit, Code: exitcode.Refused},
 		{Is: errSecondCluster, Code: exitcode.Refused},
+		{Is: identity.ErrSplit, Code: exitcode.Refused},
+		{Is: identity.ErrMoving, Code: exitcode.Refused},
+		{Is: identity.ErrRepeated, Code: exitcode.Refused},
+		{Is: identity.ErrSecondCluster, Code: exitcode.Refused},
 		{Is: errSeveralDeletions, Code: exitcode.Refused},
 		{Is: errArchiveBehind, Code: exitcode.Refused},
 		{Is: keyundo.ErrKubernetes, Code: exitcode.Refused},
