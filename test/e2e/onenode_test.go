@@ -50,7 +50,7 @@ func TestAdviceOnOneNode(t *testing.T) {
 	s.node.Shell(t, `systemctl stop kubelet; crictl stop -t 0 $(crictl ps -q --name '^etcd$'); cp -a /var/lib/etcd /var/lib/etcd-by-hand`)
 	s.node.EditManifest(t, "etcd.yaml", strings.NewReplacer("path: /var/lib/etcd\n", "path: /var/lib/etcd-by-hand\n", "    - etcd\n", "    - etcd\n"+force).Replace)
 	s.node.Must(t, "systemctl", "start", "kubelet")
-	requireText(t, await("status", "may start etcd on the older data in /var/lib/etcd,"), `"state": "degraded"`, "Remove --force-new-cluster")
+	requireText(t, await("status", "may start etcd on its former data in /var/lib/etcd,"), `"state": "degraded"`, "Remove --force-new-cluster")
 	requireText(t, await("check", "/var/lib/etcd contains older data"), "--force-new-cluster")
 	r.follow(t, 1)
 	requireText(t, s.kubectl(t, "-n", "kube-system", "get", "configmap", "kubeadm-config", "-o", "yaml"), "dataDir: /var/lib/etcd-by-hand")

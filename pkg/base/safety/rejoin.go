@@ -46,11 +46,24 @@ type Member struct {
 	PeerURLs []string
 	Learner  bool
 	Own      bool // it has the address of the node
+	Listens  bool // a peer URL accepts connections; only tested if its removal is in question
 
 	// The status of the other voters.
 	Answers, Serves, Leads bool
 	Version                string
 	DBSize                 int64
+}
+
+// CheckGone returns an error if there is a sign that the member runs. Such a member is neither removed as gone, nor named in a
+// command that removes it.
+func (m Member) CheckGone() error {
+	switch {
+	case m.Answers:
+		return errors.New("the member is not gone: it answers")
+	case m.Listens:
+		return fmt.Errorf("the member is not gone: %s accepts connections", m.urls())
+	}
+	return nil
 }
 
 // OldMember is the state of the member that a rejoin removes.
@@ -121,10 +134,21 @@ func (r *Rejoin) sameMember() error {
 			"fix --initial-advertise-peer-urls, or --name, in %s", r.Settings)
 	case len(own) == 0 && len(named) > 0, len(named) > 1 && r.Name != "default":
 		other := named[slices.IndexFunc(named, func(m Member) bool { return !m.Own })]
-		return hint.New(fmt.Errorf("%.0wthe member list contains another member %s, at %s", ErrCluster, other.Name, other.urls()),
-			"if that is this node's old address, remove the member on another node: %s", r.Etcdctl("member remove "+other.ID))
+		err := fmt.Errorf("%.0wthe member list contains another member %s, at %s", ErrCluster, other.Name, other.urls())
+		if command := r.removal(other); command != "" {
+			return hint.New(err, "if that is this node's old address, remove the member on another node: %s", command)
+		}
+		return hint.New(err, "that member is running, so give this etcd another --name (ETCD_NAME), in %s", r.Settings)
 	}
 	return nil
+}
+
+// removal returns the command that removes another member, or "" if that member runs.
+func (r *Rejoin) removal(m Member) string {
+	if m.CheckGone() != nil {
+		return ""
+	}
+	return r.Etcdctl("member remove " + m.ID)
 }
 
 func (m Member) urls() string { return strings.Join(m.PeerURLs, ",") }
@@ -182,8 +206,11 @@ func (r *Rejoin) roomForLearner() error {
 	if len(others) < max(r.MaxLearners, 1) {
 		return nil
 	}
-	return hint.New(fmt.Errorf("%w: the cluster accepts no further learner, because it already has one at %s", ErrNode, others[0].urls()),
-		"wait until that member has joined, or remove it on another node: %s", r.Etcdctl("member remove "+others[0].ID))
+	err := fmt.Errorf("%w: the cluster accepts no further learner, because it already has one at %s", ErrNode, others[0].urls())
+	if command := r.removal(others[0]); command != "" {
+		return hint.New(err, "wait until that member has joined, or remove it on another node: %s", command)
+	}
+	return hint.New(err, "that learner is running: wait until it has joined. If it stays a learner, see what to do: %s", hint.Plugin("status"))
 }
 
 // roomForCopy requires space for the file of the leader, which sends it, and for the log. The old data is kept.

@@ -100,7 +100,8 @@ func (r *Remedy) ActionRisks() []Risk {
 	var all Remedy
 	for _, a := range r.Actions {
 		all.risk(Restart, slices.Contains(a.Risks, nodefix.Restart))
-		all.risk(Reconfigure, !slices.Equal(a.Risks, []nodefix.Risk{nodefix.Restart})) // so no action is without a risk
+		all.risk(Reconfigure, slices.Contains(a.Risks, nodefix.Reconfigure) || !slices.Contains(a.Risks, nodefix.Restart)) // so no action is without a risk
+		all.risk(Loss, slices.Contains(a.Risks, nodefix.Loss))
 		all.risk(Divergent, a.Kind == decision.MoveAside && r.Plane.Node(a.Node).HasWrites())
 	}
 	return all.Risks
@@ -157,9 +158,9 @@ func (r *Remedy) task(a *Action) nodefix.Task {
 	}
 	t.AfterKubelet = follows(decision.RestartKubelet)
 	t.AfterRenewal = follows(decision.RenewCertificates)
+	t.AcceptsLoss = slices.ContainsFunc(r.Actions, func(other *Action) bool { return other.Node == a.Node && other.Loses != "" })
 	if a.Kind == decision.Remove {
-		n := r.Plane.Node(a.Node)
-		t.MustBeDown = n.Report == nil || n.Wiped()
+		t.MustBeDown = !r.Plane.Node(a.Node).ReportsOnMember()
 	}
 	return t
 }

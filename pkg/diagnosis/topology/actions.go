@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -20,13 +21,11 @@ func (r *Report) IsManaged() bool {
 // begins an empty cluster or votes without its writes, and each start can overwrite what a repair needs.
 func (r *Report) CheckStart() error {
 	d := &r.Data
-	if err := r.CheckStop(); err != nil {
+	if err := cmp.Or(r.CheckStop(), r.CheckMounted()); err != nil {
 		return err
 	}
 
 	switch {
-	case r.hidden():
-		return errors.New(r.unmountedClause())
 	case r.misplacement() != "":
 		return errors.New("etcd's settings do not name the directory with its current data")
 	case d.Missing, d.NoLog, d.ConsistentIndex == 0 && !d.InUse, r.blank(), r.anew() && d.InUse:
@@ -100,6 +99,15 @@ func (n *Node) Wiped() bool { return n.wiped() }
 // WasReset is like Wiped, but is false if only the files of Kubernetes are missing, which the user may put back, or if
 // kubeadm join has begun.
 func (n *Node) WasReset() bool { return n.wiped() && !n.Report.stripped() && !n.Report.halfJoined() }
+
+// ReportsOnMember reports whether the node's report shows the state of its member. A node whose flags have another peer URL may
+// only have the name of a member that serves elsewhere.
+func (n *Node) ReportsOnMember() bool {
+	if n.Report == nil || n.Member == nil || n.wiped() {
+		return false
+	}
+	return len(n.Report.Etcd.PeerURLs) == 0 || byURL(n, *n.Member)
+}
 
 // MemberName returns the name by which the user asserts that the node's member is destroyed.
 func (n *Node) MemberName() string { return n.oldMember().Name }

@@ -46,6 +46,7 @@ func catalogue() []condition {
 		{name: "members have different data", etcd: true, alone: nodeJudge.differing}, // for all nodes, hasQuorum checks this
 		{name: "a machine was reset", find: (*ControlPlane).findReset},
 		{name: "a node is not a member", find: (*ControlPlane).findOutside},
+		{name: "a node has the name of another member", all: (*ControlPlane).nameInUse},
 		{name: "a quorum serves", all: (*ControlPlane).hasQuorum},
 		{name: "etcd is down", etcd: true, all: (*ControlPlane).noQuorum, alone: nodeJudge.etcdDown},
 		{name: "the etcds of other hosts do not serve", alone: nodeJudge.elsewhere},

@@ -385,7 +385,7 @@ func (c *ControlPlane) beginWithNetwork(d decision.Decision) decision.Decision {
 		return d
 	}
 
-	d.Advice = saying(append(sentences, "The data is not affected, and a restore does not help.")...)
+	d.Advice = saying(append(sentences, c.unlessDamaged("The data is not affected, and a restore does not help."))...)
 	d.Note("open these ports in the firewalls of the nodes and between them, or correct --listen-peer-urls, then")
 	d.Then(decision.Status)
 	return d

@@ -29,14 +29,15 @@ func (c *ControlPlane) outdated() *decision.Decision {
 	a := c.renew(nodes)
 	r := nodes[0].Report
 	if old := r.old(); caExpired(old) {
-		a.Sayf("The certificates on %s are no longer valid: %s. The data is not affected, and no restore is needed.", list(nodes), r.expiredClause(old))
+		a.Sayf("The certificates on %s are no longer valid: %s.", list(nodes), r.expiredClause(old))
+		a.Say(c.unlessDamaged(noRestoreNeeded))
 	} else {
 		which := old[0].Name + " on " + formatMinute(*old[0].Expires)
 		if len(old) > 1 {
 			which += fmt.Sprintf(", and %d more", len(old)-1)
 		}
 		a.Sayf("Certificates have expired on %s (%s).", list(nodes), which)
-		a.Say("The data is not affected, and no restore is needed: renew the certificates.")
+		a.Say(c.unlessDamaged(onlyRenew))
 	}
 	if !c.canRenew(nodes[0]) {
 		a.Say(r.clockCaveat())
@@ -44,8 +45,9 @@ func (c *ControlPlane) outdated() *decision.Decision {
 	return a.In(c.downOrDegraded())
 }
 
-// expired applies if certificates have expired, which often happens one year after the installation. No
-// restore is needed then.
+const onlyRenew = "The data is not affected, and no restore is needed: renew the certificates."
+
+// expired applies if certificates have expired, which often happens one year after the installation.
 func (j nodeJudge) expired() (Advice, bool) {
 	if !j.distrusted() {
 		return Advice{}, false
@@ -58,12 +60,12 @@ func (j nodeJudge) expired() (Advice, bool) {
 		state = StateDegraded
 		is = "etcd is serving, but the API server is"
 	}
-	remedy := ": renew the certificates"
+	remedy := onlyRenew
 	if caExpired(old) {
-		remedy = ""
+		remedy = noRestoreNeeded
 	}
 
-	return advise(state, fmt.Sprintf("%s not trusted: %s. The data is not affected, and no restore is needed%s.", is, j.expiredClause(old), remedy)+j.clockCaveat(), j.renewal()...)
+	return advise(state, fmt.Sprintf("%s not trusted: %s. %s", is, j.expiredClause(old), j.unlessDamaged(remedy))+j.clockCaveat(), j.renewal()...)
 }
 
 func (r *Report) badCertificates() []problem {
@@ -104,7 +106,7 @@ func (r *Report) certificateProblems() (all []problem) {
 // clock agrees with the node's. New certificates would otherwise only be valid as long as that clock is wrong.
 func (c *ControlPlane) canRenew(n *Node) bool {
 	r := n.Report
-	if !r.hasRenewable() || c.clockDiffers(r) || c.IsOutsider(n) {
+	if !r.hasRenewable() || c.clockDiffers(r) || c.IsOutsider(n) || n.State == NotMounted {
 		return false
 	}
 

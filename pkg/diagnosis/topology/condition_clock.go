@@ -88,7 +88,7 @@ func (r *Report) prematureProblem() problem {
 	}
 }
 
-const prematureAdvice = " The clock is wrong, or was wrong when the certificate was created. A restore does not help."
+const prematureAdvice = " The clock is wrong, or was wrong when the certificate was created. "
 
 // notValidYet applies if members cannot be asked because their certificates are not valid yet.
 func (c *ControlPlane) notValidYet() *decision.Decision {
@@ -102,7 +102,7 @@ func (c *ControlPlane) notValidYet() *decision.Decision {
 		a.Append(byHand(n.Name, n.Report.prematureProblem().steps...))
 	}
 	a.Then(decision.Status)
-	a.Sayf("Clients do not trust the etcd on %s: %s.%s", list(nodes), nodes[0].Report.prematureProblem().message, prematureAdvice)
+	a.Sayf("Clients do not trust the etcd on %s: %s.%s", list(nodes), nodes[0].Report.prematureProblem().message, prematureAdvice+c.unlessDamaged(noRestoreHelps))
 	return a.In(c.stateWithout(nodes))
 }
 
@@ -111,7 +111,7 @@ func (j nodeJudge) notValidYet() (Advice, bool) {
 		return Advice{}, false
 	}
 	p := j.prematureProblem()
-	return advise(StateDown, "etcd is not trusted: "+p.message+"."+prematureAdvice, p.steps...)
+	return advise(StateDown, "etcd is not trusted: "+p.message+"."+prematureAdvice+j.unlessDamaged(noRestoreHelps), p.steps...)
 }
 
 // clockCaveat returns sentences for expired certificates, unless NTP confirms the clock.

@@ -104,8 +104,8 @@ func (c *ControlPlane) startQuorum(stopped []*Node) comeback {
 	switch {
 	case doubt != "":
 		a.Say("a start may end the outage, but " + doubt)
-	case !sure:
-		a.Say(data + " as far as a check can show, but the error may be about the data")
+	case !sure, slices.ContainsFunc(stopped, (*Node).mayEndForData):
+		a.Say(data + mayBeAboutData)
 	case unexplained:
 		a.Say(data + ": fix the error in the log")
 	default:
@@ -113,6 +113,9 @@ func (c *ControlPlane) startQuorum(stopped []*Node) comeback {
 	}
 	return comeback{advice: a, possible: true, sure: sure}
 }
+
+// mayBeAboutData continues the clause that the data of stopped members is intact.
+const mayBeAboutData = " as far as a check can show, but the error may be about the data"
 
 // endAlike reports whether the stopped members are all voters that may have data, and their logs end with the same entry.
 func (c *ControlPlane) endAlike(stopped []*Node) bool {

@@ -147,7 +147,10 @@ func startAgain(stopped []*Node) advice {
 	}
 
 	a.Say(stoppedClauses(stopped)...)
-	data, _ := dataClause(stopped)
+	data, intact := dataClause(stopped)
+	if intact && slices.ContainsFunc(stopped, (*Node).mayEndForData) {
+		data += mayBeAboutData
+	}
 	a.Say(data)
 	return a
 }

@@ -117,7 +117,7 @@ func (r *Report) olderAtUpgrade() []problem {
 		return nil
 	}
 	return []problem{{
-		message: fmt.Sprintf("the next upgrade may start etcd on the older data in %s, because kubeadm-config does not name %s", d.UpgradeData, d.Path),
+		message: fmt.Sprintf("the next upgrade may start etcd on its former data in %s, because kubeadm-config does not name %s", d.UpgradeData, d.Path),
 		publish: true,
 		steps: []Step{
 			{Do: DoNote, Arg: fmt.Sprintf("if kubeadm's patches name %s, move %s away; otherwise set etcd.local.dataDir to %[1]s", d.Path, d.UpgradeData)},

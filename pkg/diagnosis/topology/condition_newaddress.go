@@ -63,8 +63,11 @@ func (r *Report) hasWrongAddress() bool {
 // addressSteps returns the advice for an address that the machine does not have.
 func (r *Report) addressSteps() []Step {
 	fix := "give the machine its old address, or follow `" + hint.Help("address-changed").String() + "`"
-	if r.hasWrongAddress() {
+	switch file := r.Repairs.OldAddressIn; {
+	case r.hasWrongAddress():
 		fix = "replace " + r.lostAddress() + " in " + r.etcdProgram().settings() + " with the machine's address"
+	case file != "":
+		fix = "bring up the interface in " + file + ", or remove the old address there if it is gone permanently"
 	}
 	return fixThen("ip -brief address", fix)
 }
@@ -87,6 +90,9 @@ func (c *ControlPlane) addressChanged() *decision.Decision {
 	}
 	a.Then(decision.Status)
 	a.Say(onEach(nodes, (*Report).addressClause)...)
+	if a.Has(decision.ChangeAddress) {
+		a.Say("If an interface is only down, bring the old address back instead.")
+	}
 	a.Say("A restore alone does not help.")
 	return a.In(c.downOrDegraded())
 }
@@ -115,5 +121,9 @@ func (r *Report) addressClause() string {
 	if r.hasMoved() {
 		return "the machine has the address " + r.Repairs.NewAddress + " instead of " + notation.HostOf(r.Etcd.PeerURLs[0]) + ", which is in its manifests and certificates"
 	}
-	return "etcd cannot listen on " + r.lostAddress() + ", because the machine does not have that address"
+	text := "etcd cannot listen on " + r.lostAddress() + ", because the machine does not have that address"
+	if file := r.Repairs.OldAddressIn; file != "" {
+		text += ", although " + file + " configures it"
+	}
+	return text
 }

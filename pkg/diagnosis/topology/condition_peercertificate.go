@@ -58,7 +58,7 @@ func (c *ControlPlane) wrongPeerCertificates() *decision.Decision {
 	if len(c.mayJoin()) > 0 {
 		a.Say("Create new peer certificates first, because a rejoin or a restore needs them, too.")
 	} else {
-		a.Say("It may be a copy from another node. Create new peer certificates; a restore does not help.")
+		a.Say("It may be a copy from another node. Create new peer certificates.", c.unlessDamaged(noRestoreHelps))
 	}
 	return a.In(c.downOrDegraded())
 }

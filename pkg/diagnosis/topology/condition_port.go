@@ -20,7 +20,7 @@ func (c *ControlPlane) portTaken() *decision.Decision {
 
 	n := nodes[0]
 	a := byHand(n.Name, portSteps()...)
-	a.Sayf("etcd on %s cannot listen on its port: %s. A restore does not help.", n.Name, n.Report.PortHolder)
+	a.Sayf("etcd on %s cannot listen on its port: %s. %s", n.Name, n.Report.PortHolder, c.unlessDamaged(noRestoreHelps))
 	return a.In(c.downOrDegraded())
 }
 

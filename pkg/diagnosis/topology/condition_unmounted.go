@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -35,8 +36,8 @@ func (m Unmounted) String() string {
 }
 
 // hidden reports whether the data of the node's member may be on a file system that is not mounted. An
-// etcd that was started since then has found an empty directory, so the current files show nothing
-// about the cluster.
+// etcd that was started since then has found an empty directory or older files, so the current files
+// show nothing about the cluster.
 func (r *Report) hidden() bool {
 	switch {
 	case r == nil || len(r.Unmounted) == 0:
@@ -44,9 +45,20 @@ func (r *Report) hidden() bool {
 	case r.Health.Serves:
 		return r.emptied()
 	}
-	atBoot := func(m Unmounted) bool { return !m.Manual && m.Unknown == "" }
 	lacksData := r.Role.HasEtcd() && r.Data.ConsistentIndex == 0
-	return lacksData || slices.ContainsFunc(r.Unmounted, atBoot) // else the data may have been moved away from there
+	return lacksData || slices.ContainsFunc(r.Unmounted, Unmounted.isKnown)
+}
+
+func (m Unmounted) isKnown() bool { return m.Unknown == "" }
+
+// CheckMounted returns an error if a disk of the control plane is not mounted, or if etcd's disk may not be. The files below a
+// mount point can be an intact but older copy, so their content does not count.
+func (r *Report) CheckMounted() error {
+	mayLackDisk := len(r.Unmounted) > 0 && !r.Data.MountPoint
+	if r.hidden() || mayLackDisk || slices.ContainsFunc(r.Unmounted, Unmounted.isKnown) {
+		return errors.New(r.unmountedClause())
+	}
+	return nil
 }
 
 // mountFirst applies if file systems have to be mounted before the state of the data can be
@@ -74,7 +86,7 @@ func (c *ControlPlane) stateUnmounted(nodes []*Node) string {
 	var emptied, known bool
 	for _, n := range nodes {
 		emptied = emptied || n.Report.Health.Emptied
-		known = known || slices.ContainsFunc(n.Report.Unmounted, func(m Unmounted) bool { return m.Unknown == "" })
+		known = known || slices.ContainsFunc(n.Report.Unmounted, Unmounted.isKnown)
 	}
 	otherClusterServes := c.ClusterID != "" && slices.ContainsFunc(c.sides(), func(side []*Node) bool { return side[0].Report.Data.ClusterID != c.ClusterID })
 
@@ -91,7 +103,7 @@ func (c *ControlPlane) stateUnmounted(nodes []*Node) string {
 	return StateDown
 }
 
-const mountIt = " The missing data may be on that disk: mount it, and start etcd again. If the disk is gone permanently, remove it from the configuration that mounts it, and check the status again."
+const mountIt = " The current data may be on that disk: mount it, and start etcd again. If the disk is gone permanently, remove it from the configuration that mounts it, and check the status again."
 
 func (r *Report) unmountedClause() string {
 	var all []string
@@ -134,12 +146,13 @@ func (j nodeJudge) mounted() (Advice, bool) {
 }
 
 // overlaid returns a problem if etcd serves from a directory on which another disk should be mounted.
-// The next boot may then hide its data.
+// That disk may have newer data, and mounting it hides the data that etcd serves.
 func (r *Report) overlaid() []problem {
-	i := slices.IndexFunc(r.Unmounted, func(m Unmounted) bool { return !m.Manual && m.Command != "" && m.Unknown == "" })
+	i := slices.IndexFunc(r.Unmounted, func(m Unmounted) bool { return m.Command != "" && m.isKnown() })
 	if i < 0 || r.hidden() || !r.Health.Serves {
 		return nil
 	}
 	m := r.Unmounted[i]
-	return onNode(fmt.Sprintf("%s. Mounting it would hide the data that etcd writes now: correct %s, or bring the disk back", m, m.From), "lsblk -f; findmnt --fstab")
+	const text = "%s. The files in use may be older than those on that disk, and mounting it would hide them: compare both, or remove a disk that is gone from %s"
+	return onNode(fmt.Sprintf(text, m, m.From), "lsblk -f; findmnt --fstab")
 }

@@ -39,7 +39,7 @@ func (c *ControlPlane) repairFiles(d decision.Decision) decision.Decision {
 		a = c.renewals()
 	}
 	for _, n := range c.reporting(func(*Report) bool { return true }) {
-		if c.IsOutsider(n) || d.HasOn(n.Name, decision.SetFlag) {
+		if c.IsOutsider(n) || n.State == NotMounted || d.HasOn(n.Name, decision.SetFlag) {
 			continue
 		}
 		if old := n.Report.old(); len(old) > 0 && a.HasOn(n.Name, decision.RenewCertificates) {

@@ -109,6 +109,8 @@ func requireCareful(t *testing.T, text string, c *topology.ControlPlane) {
 			wrong("%s is taken away, and nobody knows that the others serve without it", s.Node)
 		case s.Do == topology.DoRejoin && n != nil && n.Report != nil && n.Report.Restored != nil:
 			wrong("the restored data of %s are to go", s.Node)
+		case s.Do == topology.DoRemove && n != nil && n.Voter() && n.State == topology.Serving && !c.Divergent:
+			wrong("%s serves, and is to be removed", s.Node)
 		case s.Do == topology.DoRemove && i == 0 && !strings.Contains(text, s.Node+" re"): // the node was reset or reinstalled
 			wrong("a member is to be removed before anything else was tried")
 		case s.Do == topology.DoPlan && v.State != topology.StateSplit && serveWithout(c, nil):

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
@@ -43,7 +44,7 @@ func (l *inspector) events(ctx context.Context) *Events {
 			continue
 		}
 
-		found := &Events{Etcd: e, HasData: l.hasWAL(&e)}
+		found := &Events{Etcd: e, HasData: l.hasWAL(ctx, &e)}
 		if e.Unit != "" {
 			found.State = l.state(ctx, e.Unit)
 		}
@@ -53,8 +54,8 @@ func (l *inspector) events(ctx context.Context) *Events {
 	return nil
 }
 
-// hasWAL reports whether an etcd is known to have a WAL.
-func (l *inspector) hasWAL(e *Etcd) bool {
+// hasWAL reports whether an etcd is known to have a WAL. Files below the mount point of a missing disk do not count.
+func (l *inspector) hasWAL(ctx context.Context, e *Etcd) bool {
 	if !e.storageKnown() {
 		return false
 	}
@@ -63,7 +64,7 @@ func (l *inspector) hasWAL(e *Etcd) bool {
 		dir = e.Storage.WAL.HostPath()
 	}
 	segments, _ := fs.Glob(os.DirFS(l.node.Path(dir)), "*.wal") // Glob only fails for an invalid pattern
-	return len(segments) > 0
+	return len(segments) > 0 && disk.CheckMounts(ctx, l.node.Root, e.Storage.Data.HostPath(), dir) == nil
 }
 
 // linkTo returns the value of Events.Link.

@@ -23,6 +23,8 @@ type Repairs struct {
 	Edited []string `json:"edited,omitempty"`
 	// NewAddress is the machine's address if it no longer has the one in etcd's peer URL, and only one can have replaced it.
 	NewAddress string `json:"newAddress,omitempty"`
+	// OldAddressIn is a file of the network configuration that has etcd's address, although the machine lacks that address.
+	OldAddressIn string `json:"oldAddressIn,omitempty"`
 }
 
 // addRepairs sets Facts.Invalid and Facts.Repairs.
@@ -43,7 +45,7 @@ func (l *inspector) addRepairs(ctx context.Context) {
 	}
 
 	f.Repairs.ClockSynchronized = outOfDate && l.cfg.Now.IsZero() && isClockSynchronized()
-	f.Repairs.NewAddress = f.newAddress()
+	f.addAddressRepair()
 	if l.cfg.CheckData && !f.Runs.Busy {
 		f.Repairs.Unrestarted = l.unrestarted()
 		f.Repairs.Edited = l.edited(ctx)

@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -63,18 +64,24 @@ func ForeignAddress(c staticpod.Container, component string) string {
 // virtualInterface matches the interfaces that runtimes, network plugins and tunnels add to a node.
 var virtualInterface = regexp.MustCompile(`^(docker|podman|br-|virbr|veth|cni|flannel|cali|vxlan|tunl|cilium|lxc|weave|datapath|kube-|nodelocaldns|antrea|ovs|ovn|genev|dummy|tailscale|wg|tun|sit|ip6|ip_|gre|erspan)`)
 
-// newAddress returns the value of Repairs.NewAddress.
-func (f *Facts) newAddress() string {
-	if !f.Etcd.flagsKnown() || !f.Etcd.Runner().LikeKubeadm() {
-		return ""
-	}
+// addAddressRepair sets Repairs.OldAddressIn or Repairs.NewAddress if the machine lacks etcd's address.
+func (f *Facts) addAddressRepair() {
 	old := missingAddress(hostsOfURLs(f.Etcd.ListenPeerURLs))
-	if !old.IsValid() || !slices.Equal(hostsOfURLs(f.Etcd.PeerURLs), []string{old.String()}) {
-		return ""
+	if !f.Etcd.flagsKnown() || !old.IsValid() {
+		return
 	}
 
+	root := os.DirFS("/")
+	f.Repairs.OldAddressIn = configOf(root, old)
+	onlyAddress := slices.Equal(hostsOfURLs(f.Etcd.PeerURLs), []string{old.String()})
+	if f.Repairs.OldAddressIn == "" && onlyAddress && f.Etcd.Runner().LikeKubeadm() {
+		f.Repairs.NewAddress = successorOf(old, ownAddresses(), hasTunnel(root))
+	}
+}
+
+// ownAddresses returns the addresses of each interface that is neither virtual nor the loopback.
+func ownAddresses() (own [][]netip.Prefix) {
 	interfaces, _ := net.Interfaces() // none after an error
-	var own [][]netip.Prefix
 	for _, i := range interfaces {
 		if i.Flags&net.FlagLoopback != 0 || virtualInterface.MatchString(i.Name) {
 			continue
@@ -86,12 +93,13 @@ func (f *Facts) newAddress() string {
 		}
 		own = append(own, prefixes)
 	}
-	return successorOf(old, own)
+	return own
 }
 
 // successorOf returns the only address in the network of an old one. If there is none, it returns the machine's only address,
-// unless an interface has none: that one may have had the old address. Otherwise it returns "".
-func successorOf(old netip.Addr, interfaces [][]netip.Prefix) string {
+// unless the old network may only be down: an interface has no address, the machine has a tunnel, or only a public address is
+// left of a private one. Otherwise it returns "".
+func successorOf(old netip.Addr, interfaces [][]netip.Prefix, tunnel bool) string {
 	var all []netip.Prefix
 	complete := true
 	for _, prefixes := range interfaces {
@@ -107,8 +115,13 @@ func successorOf(old netip.Addr, interfaces [][]netip.Prefix) string {
 	switch {
 	case len(near) == 1:
 		return near[0].Addr().String()
-	case len(all) == 1 && complete:
+	case len(all) == 1 && complete && !tunnel && (isPublic(old) || !isPublic(all[0].Addr())):
 		return all[0].Addr().String()
 	}
 	return ""
 }
+
+// sharedSpace is the range of RFC 6598, which providers and VPNs use like a private one.
+var sharedSpace = netip.MustParsePrefix("100.64.0.0/10")
+
+func isPublic(ip netip.Addr) bool { return !ip.IsPrivate() && !sharedSpace.Contains(ip) }

@@ -27,6 +27,7 @@ type Change struct {
 	State string    // the problem, as it continues with "since TIME"; "" if Since is zero
 	Since time.Time // zero if it is not known
 	Lines []string  // details that the user has to see first
+	Loses string    // the writes that etcd does not serve afterwards; "" if there are none
 
 	Restarts bool // it starts or restarts a program, too
 

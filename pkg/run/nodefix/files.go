@@ -19,7 +19,7 @@ func planFiles(action func(context.Context, nodefiles.Node, string) (*nodefiles.
 			return nil, hint.Default(err, "make the change yourself, then: %s", hint.Again())
 		}
 
-		p := &Plan{Does: change.Does, State: change.State, Since: change.Since, Lines: change.Lines, Do: change.Do}
+		p := &Plan{Does: change.Does, State: change.State, Since: change.Since, Lines: change.Lines, Loses: change.Loses, Do: change.Do}
 		if change.Restarts {
 			p.Second = Restart
 		}

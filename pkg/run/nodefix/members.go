@@ -1,16 +1,17 @@
 package nodefix
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
-	"github.com/etcd-restore/etcd-restore/pkg/restore/identity"
+	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 )
 
 // withEtcd calls use with a client for the node's etcd.
@@ -55,7 +56,8 @@ func planRemoval(ctx context.Context, n *Node, t Task) (*Plan, error) {
 		return nil, errors.New("a member does not remove itself")
 	}
 	if t.MustBeDown {
-		if err := checkDown(ctx, m); err != nil {
+		found := safety.Member{PeerURLs: m.PeerURLs, Listens: noderun.Listens(ctx, m.PeerURLs)}
+		if err := cmp.Or(found.CheckGone(), ctx.Err()); err != nil {
 			return nil, err
 		}
 	}
@@ -76,18 +78,6 @@ func planRemoval(ctx context.Context, n *Node, t Task) (*Plan, error) {
 		})
 	}
 	return &Plan{Does: fmt.Sprintf("remove its member %s at %s from the cluster", t.Arg, strings.Join(m.PeerURLs, ",")), Do: remove}, nil
-}
-
-// peerTimeout is the time limit for a connection to a member.
-const peerTimeout = 2 * time.Second
-
-// checkDown returns an error if something listens at a peer URL of a member. It may be healthy, or joining.
-func checkDown(ctx context.Context, m etcdclient.Member) error {
-	probe := identity.Probe{Timeout: peerTimeout}
-	if address := probe.Running(ctx, identity.Addresses(m.PeerURLs)); address != "" {
-		return fmt.Errorf("the member is not gone: %s accepts connections", address)
-	}
-	return ctx.Err()
 }
 
 // planPeerURL stores the peer URLs in etcd's flags for the only member.

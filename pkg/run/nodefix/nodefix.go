@@ -22,6 +22,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
+	"github.com/etcd-restore/etcd-restore/pkg/run/nodefiles"
 )
 
 // ErrRefused is returned if an action does not fit the node. Nothing was changed then.
@@ -34,15 +35,17 @@ type Risk string
 const (
 	Restart     Risk = "restart"     // it starts, stops or restarts a program, which may be in its state on purpose
 	Reconfigure Risk = "reconfigure" // it changes files or the membership
+	Loss        Risk = "loss"        // etcd starts with older data than the node has
 )
 
 // Task is an action for this node. A change of the membership is about Action.Node, which may be another node.
 type Task struct {
 	decision.Action
-	MustBeDown   bool   // the member has no report, so it is only removed if nothing answers at its peer URLs
+	MustBeDown   bool   // no report shows the state of the member, so it is only removed if nothing answers at its peer URLs
 	AfterKubelet bool   // an earlier action restarts the node's kubelet, which starts the pods that are stopped
 	AfterRenewal bool   // an earlier action renews the node's certificates
 	Digest       string // of the preview that the user has accepted
+	AcceptsLoss  bool   // the user has accepted the risk Loss for this node
 
 	Ignore []string // for Preflight: the checks whose errors do not count
 }
@@ -53,6 +56,7 @@ type Plan struct {
 	State  string    // of the thing that it changes, such as "stopped"; "" if it has none
 	Since  time.Time // when State began; zero if that is not known
 	Lines  []string  // details that the user reads first, such as the text of a new file
+	Loses  string    // the writes that etcd does not serve afterwards; "" if there are none
 	Second Risk      // in addition to the risk of its row; "" if there is none
 
 	// Do does the work. keep is an empty directory for copies of the files that it changes, or "" without the risk Reconfigure.
@@ -65,6 +69,7 @@ type Preview struct {
 	State string    `json:"state,omitempty"` // of the thing that the action changes, such as stopped
 	Since time.Time `json:"since,omitzero"`  // when that state began, by the node's clock; absent if it is not known
 	Lines []string  `json:"lines,omitempty"` // details, such as the text of a new file
+	Loses string    `json:"loses,omitempty"` // the writes that etcd does not serve afterwards; absent if there are none
 	Risks []Risk    `json:"risks,omitempty"`
 
 	Digest string `json:"digest,omitempty"` // of does and lines
@@ -94,7 +99,7 @@ func (n *Node) Preview(ctx context.Context, t Task) Preview {
 	if err != nil {
 		return Preview{Error: err.Error(), Hint: hint.Of(err)}
 	}
-	return Preview{Does: p.Does, State: p.State, Since: p.Since.UTC().Truncate(time.Second), Lines: p.Lines, Risks: p.risks(t.Kind), Digest: p.digest()}
+	return Preview{Does: p.Does, State: p.State, Since: p.Since.UTC().Truncate(time.Second), Lines: p.Lines, Loses: p.Loses, Risks: p.risks(t.Kind), Digest: p.digest()}
 }
 
 // Do carries out a task. It returns the directory with the copies of changed files, also after an error, or "" if there are none.
@@ -111,6 +116,9 @@ func (n *Node) Do(ctx context.Context, t Task) (kept string, err error) {
 	}
 	if p.digest() != t.Digest {
 		return "", fmt.Errorf("%w: the node has changed since the preview, and it would now %s", ErrRefused, p.Does)
+	}
+	if p.Loses != "" && !t.AcceptsLoss { // not in the digest, because a running etcd changes the revisions in the text
+		return "", fmt.Errorf("%w: the node has changed since the preview, and the cluster would now lose %s", ErrRefused, p.Loses)
 	}
 	if !slices.Contains(p.risks(t.Kind), Reconfigure) {
 		return "", p.Do(ctx, "")
@@ -138,7 +146,13 @@ func (n *Node) plan(ctx context.Context, t Task) (*Plan, error) {
 	if err := n.Report.CheckEventsStart(); err != nil && StartsKubelet(t.Action) { // not in Check, because only a preview shows its reason
 		return nil, hint.New(err, "start the kubelet yourself; if that etcd has other members, first move its manifest out of %s", hint.Path(n.Report.Manifests.Path))
 	}
-	return table()[t.Kind].plan(ctx, n, t)
+
+	p, err := table()[t.Kind].plan(ctx, n, t)
+	choosesData := t.Is(decision.SetDataDir, decision.MoveStray) // their plans compare the directory that they choose
+	if err == nil && !choosesData && MayStartEtcd(n.Report, t.Action) {
+		p.Loses = nodefiles.Node{Facts: n.Facts, Host: n.Host}.LaterWrites(n.Facts.Data.Source)
+	}
+	return p, err
 }
 
 // checkNoRun returns an error unless all runs in a directory are known to be finished. A run stops programs on purpose.
@@ -159,6 +173,9 @@ func (p *Plan) risks(kind decision.Kind) []Risk {
 	risks := []Risk{table()[kind].risk}
 	if p.Second != "" {
 		risks = append(risks, p.Second)
+	}
+	if p.Loses != "" {
+		risks = append(risks, Loss)
 	}
 	return risks
 }

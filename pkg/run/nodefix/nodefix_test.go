@@ -53,3 +53,38 @@ func TestNoActionOnDistributions(t *testing.T) {
 		}
 	}
 }
+
+// The files below the mount point of a disk are an older copy, however the disk is configured.
+func TestNoStartWithoutDisk(t *testing.T) {
+	t.Parallel()
+	starts := []decision.Action{
+		{Kind: decision.RenewCertificates},
+		{Kind: decision.CreateCertificate, Arg: "etcd-server"},
+		{Kind: decision.SetFlag, Arg: decision.Flag{Component: "etcd", Name: "force-new-cluster"}.Arg()},
+	}
+	report := topologytest.Situation(t, 1, "cp1 stopped, cp1 no kubelet").Answers[0].Report
+	for kind := range table() {
+		if a := (decision.Action{Kind: kind, Arg: "etcd"}); MayStartEtcd(report, a) {
+			starts = append(starts, a)
+		}
+	}
+
+	for name, disks := range map[string][]topology.Unmounted{
+		"mounted": nil,
+		"nofail":  {{Path: "/var/lib/etcd", From: "/etc/fstab", Command: "mount /var/lib/etcd"}},
+		"noauto":  {{Path: "/var/lib/etcd", From: "/etc/fstab", Command: "mount /var/lib/etcd", Manual: true}},
+		"unknown": {{Path: "/var/lib/etcd", From: "zfs", Unknown: "it does not answer"}},
+	} {
+		report.Unmounted = disks
+		for _, a := range starts {
+			if err := Check(report, a); (err != nil) != (disks != nil) {
+				t.Errorf("%s: %s: %v", name, a.Kind, err)
+			}
+		}
+	}
+
+	serving := topologytest.Situation(t, 1, "cp1 with a noauto disk").Answers[0].Report
+	if Check(serving, decision.Action{Kind: decision.RestartComponent, Arg: "etcd"}) == nil {
+		t.Error("etcd is restarted on the files below the mount point")
+	}
+}

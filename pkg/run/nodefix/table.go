@@ -96,8 +96,17 @@ func Check(r *topology.Report, a decision.Action) error {
 		return fmt.Errorf("its %w", safety.ErrForced)
 	case row.startsEtcd != nil && row.startsEtcd(r, a.Arg):
 		return r.CheckStart()
+	case unblocksEtcd(r, a):
+		return r.CheckMounted()
 	}
 	return nil
+}
+
+// unblocksEtcd reports whether an action changes files so that the next start of a crash-looping etcd may succeed.
+func unblocksEtcd(r *topology.Report, a decision.Action) bool {
+	isDown := r.Role.HasEtcd() && !r.Health.Serves
+	setsEtcdFlag := a.Is(decision.SetFlag) && decision.FlagOf(a.Arg).Component == nodesetup.EtcdComponent
+	return a.Is(decision.SetDataDir) || isDown && (setsEtcdFlag || a.Is(decision.RenewCertificates, decision.CreateCertificate))
 }
 
 // startsForced reports whether an action may start etcd with --force-new-cluster. That removes the other members, and can discard

@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
+	"github.com/etcd-restore/etcd-restore/pkg/restore/identity"
 )
 
 // Report asks the other voters, and returns the facts for the rules, except for the state of the old member. dir is the
@@ -42,12 +43,22 @@ func (v ClusterView) Report(ctx context.Context, e *node.Etcd, dir string) *safe
 	statuses := v.otherVoters(ctx)
 	for _, m := range v.Members {
 		s, answers := statuses[m.ID]
+		isInTheWay := !v.isOwn(m.ID) && (m.Learner || m.Name == e.Name)
 		r.Members = append(r.Members, safety.Member{
 			ID: notation.IDField(m.ID), Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.Learner, Own: v.isOwn(m.ID),
+			Listens: isInTheWay && !answers && Listens(ctx, m.PeerURLs),
 			Answers: answers, Serves: s.Leader != 0, Leads: s.Leader == m.ID, Version: s.Version, DBSize: s.DBSize,
 		})
 	}
 	return r
+}
+
+// peerTimeout is the time limit for a connection to a member.
+const peerTimeout = 2 * time.Second
+
+// Listens reports whether one of a member's peer URLs accepts connections. The member may then be healthy, or joining.
+func Listens(ctx context.Context, peerURLs []string) bool {
+	return identity.Probe{Timeout: peerTimeout}.Running(ctx, identity.Addresses(peerURLs)) != ""
 }
 
 func (v ClusterView) isOwn(id uint64) bool { return v.Own != nil && v.Own.ID == id }

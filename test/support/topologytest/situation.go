@@ -324,6 +324,11 @@ func toOne() map[string]func(*topology.Input, int) {
 			}
 			r.Unmounted = []topology.Unmounted{{Path: "/var/lib/etcd", Source: "/dev/sdb1", From: "/etc/fstab", Command: "mount /var/lib/etcd"}}
 		}),
+		"with a noauto disk": report(func(r *topology.Report) { // it is not mounted, and older files are below the mount point
+			r.Unmounted = []topology.Unmounted{{Path: "/var/lib/etcd", Source: "/dev/sdb1", From: "/etc/fstab", Command: "mount /var/lib/etcd", Manual: true}}
+		}),
+		"named cp2":                    report(func(r *topology.Report) { r.Etcd.Name = "cp2" }),
+		"with its address on a tunnel": report(func(r *topology.Report) { r.Repairs.OldAddressIn = "/etc/wireguard/wg0.conf" }),
 		"forgot": report(func(r *topology.Report) { // its disk was replaced while it was off
 			began := Noon.Add(-time.Minute)
 			r.Data.Forgotten, r.Data.Began = true, &began

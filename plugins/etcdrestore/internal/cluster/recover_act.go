@@ -12,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/nodefix"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -147,8 +148,11 @@ func (s *screen) setActions(chosen *remedy.Remedy) {
 		s.WayBack = "not needed, because no file changes"
 	}
 
-	var removed, moved []string
+	var removed, moved, lost []string
 	for _, a := range chosen.Actions {
+		if text := output.Prefixed("on "+a.Node+", ", a.Loses); text != "" && !slices.Contains(lost, text) {
+			lost = append(lost, text)
+		}
 		switch a.Kind {
 		case decision.Remove:
 			removed = append(removed, a.Node)
@@ -163,8 +167,17 @@ func (s *screen) setActions(chosen *remedy.Remedy) {
 		s.WayBack = "none for a removal: " + notation.List(removed) + " can only join again without the old data"
 	}
 	if slices.Contains(s.Risks, remedy.Divergent) {
-		s.Loses = "the writes that exist only on " + notation.List(moved) + " remain only in the moved directory"
+		lost = append(lost, "the writes that exist only on "+notation.List(moved)+" remain only in the moved directory")
 	}
+	s.Loses = cmp.Or(output.Joined("; ", lost...), lossWithoutRepair(chosen.Plane))
+}
+
+// lossWithoutRepair returns the data loss of a remedy that neither repairs data nor sets any aside.
+func lossWithoutRepair(plane *topology.ControlPlane) string {
+	if damage := plane.DataAtRisk(); damage != "" {
+		return "not known yet: " + damage + ". This step does not repair that"
+	}
+	return "none"
 }
 
 // downtimeOf says what does not work during the actions, although it works now.
@@ -200,6 +213,8 @@ func (s *screen) actionRisks() (lines []string) {
 			text = "a member is removed permanently"
 		case risk == remedy.Reconfigure:
 			text = "files or settings change"
+		case risk == remedy.Loss:
+			text = "etcd starts with older data than the node has"
 		}
 		lines = append(lines, s.riskLine(text, risk))
 	}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -33,6 +34,33 @@ func TestActionScreen(t *testing.T) {
 			if !strings.Contains(text, part) {
 				t.Errorf("%s: no %q in: %s", situation, part, text)
 			}
+		}
+	}
+}
+
+// The screen only denies a loss if no action sets data aside, and no damage threatens the cluster's data.
+func TestActionScreenShowsLoss(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		situation, loses string
+		want             string
+		risks            []remedy.Risk
+	}{
+		{"cp1 expired, no API", "", "none", []remedy.Risk{remedy.Restart}},
+		{"cp1 expired, cp1 damaged, no API", "", "damaged", []remedy.Risk{remedy.Restart}},
+		{"cp1 stopped, no API", "the writes in /old", "/old", []remedy.Risk{remedy.Restart, remedy.Loss}},
+	} {
+		plane, err := topology.New(topologytest.Situation(t, 1, tc.situation), topology.Choice{})
+		kit.Must(t, err)
+		preview := nodefix.Preview{Does: "act", Loses: tc.loses}
+		for _, risk := range tc.risks {
+			preview.Risks = append(preview.Risks, nodefix.Risk(risk))
+		}
+
+		chosen := &remedy.Remedy{Kind: remedy.Act, Plane: plane, Actions: []*remedy.Action{{Node: "cp1", Preview: preview}}}
+		s := newRecovering(t, "").newScreen(chosen)
+		if !strings.Contains(s.Loses, tc.want) || !slices.Equal(s.Risks, tc.risks) {
+			t.Errorf("%s: the loss is %q, with the risks %v", tc.situation, s.Loses, s.Risks)
 		}
 	}
 }
