@@ -196,6 +196,8 @@ func (e *election) compareContents(ctx context.Context) error {
 	e.equalDBs = len(most)
 	for _, m := range members {
 		if slices.Contains(most, m.Dir) {
+			m.own.confirmed = true
+			m.confirmed = m.db == m.own.db
 			continue
 		}
 

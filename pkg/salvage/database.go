@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage/repair"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
 )
@@ -32,6 +33,9 @@ type database struct {
 
 	origin repair.Origin // compared with the log of its member
 
+	owner     uint64 // ID of the member whose db it is; 0: it is a snapshot, or empty
+	confirmed bool   // a majority of the compared dbs has the same keys
+
 	input *snapshot.Input // only for the base, which may be compressed
 }
 
@@ -40,6 +44,15 @@ func (d *database) open(ctx context.Context) (*snapshot.File, error) {
 		return d.input.Open(ctx)
 	}
 	return snapshot.OpenContext(ctx, d.db)
+}
+
+// isAccusedBy reports whether an alarm at the end of a replay is an alarm CORRUPT that may concern this database. An alarm that
+// was raised after a snapshot says nothing about it.
+func (d *database) isAccusedBy(alarm snapshot.Alarm) bool {
+	if d.confirmed || d.owner == 0 && !slices.Contains(d.facts.Alarms, alarm) {
+		return false
+	}
+	return soundness.State{Alarms: []snapshot.Alarm{alarm}, Member: d.owner}.Corrupt()
 }
 
 // applied returns the last entry that the db contains.

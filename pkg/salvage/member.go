@@ -135,6 +135,7 @@ func (m *member) read(ctx context.Context, path string) (err error) {
 		}
 	}
 
+	m.own.owner = log.MemberID
 	m.resetWithLog(log)
 	return nil
 }

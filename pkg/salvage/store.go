@@ -26,6 +26,8 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/etcd-restore/etcd-restore/pkg/salvage/repair"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 	dbschema "github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
@@ -131,9 +133,16 @@ func (s *store) awaitCompaction(ctx context.Context) error {
 	}
 }
 
-// dropAlarms removes all alarms, because a restored cluster would reject writes, and returns a note for each.
-func (s *store) dropAlarms() (notes []string) {
+// dropAlarms removes the alarms, because a restored cluster would reject writes, and returns a note for each. It keeps an
+// alarm CORRUPT that may concern the database db, so that a restore refuses the result.
+func (s *store) dropAlarms(db *database) (notes []string) {
 	for _, a := range s.alarms.Get(pb.AlarmType_NONE) {
+		if db.isAccusedBy(snapshot.Alarm{MemberID: a.MemberID, Alarm: a.Alarm.String()}) {
+			notes = append(notes, fmt.Sprintf("the alarm CORRUPT of member %x was kept, because values may be wrong: add the directories of the other members, "+
+				"or restore the result with --%s", a.MemberID, soundness.AllowFlag))
+			continue
+		}
+
 		s.alarms.Deactivate(types.ID(a.MemberID), a.Alarm)
 		note := fmt.Sprintf("the alarm %s of member %x was dropped (--keep-alarms keeps it)", a.Alarm, a.MemberID)
 		if a.Alarm == pb.AlarmType_CORRUPT {
@@ -253,7 +262,7 @@ func (m *member) replay(ctx context.Context, path string, to uint64, plan *repai
 			done.notes, err = s.dropLock()
 		}
 		if err == nil && !cfg.KeepAlarms {
-			done.notes = append(done.notes, s.dropAlarms()...)
+			done.notes = append(done.notes, s.dropAlarms(&m.database)...)
 		}
 
 		return errors.Join(err, s.close())

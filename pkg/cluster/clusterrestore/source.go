@@ -1,6 +1,7 @@
 package clusterrestore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
@@ -42,8 +44,9 @@ type Source struct {
 
 // NewSource returns the source for a local path or NODE:PATH. stored is a plan from a file, or nil.
 func NewSource(in snapshot.Input, stored *Plan) *Source {
-	if stored != nil && stored.Decision.Snapshot.SkipHashCheck {
-		in.SkipHashCheck = true
+	if stored != nil {
+		in.SkipHashCheck = in.SkipHashCheck || stored.Decision.Snapshot.SkipHashCheck
+		in.AllowCorrupt = stored.Decision.Snapshot.Corrupt
 	}
 	at, onNode := notation.ParseNodePath(in.Path)
 	if !onNode {
@@ -61,7 +64,8 @@ func LoanSource(l *fleet.Loan) *Source {
 
 // Downloaded returns the source for a local copy of s.
 func (s *Source) Downloaded(path string) *Source {
-	return &Source{Input: snapshot.Input{Path: path, SkipHashCheck: s.Input.SkipHashCheck, Sums: s.Input.Sums}, stored: s.stored}
+	in := snapshot.Input{Path: path, SkipHashCheck: s.Input.SkipHashCheck, AllowCorrupt: s.Input.AllowCorrupt, Sums: s.Input.Sums}
+	return &Source{Input: in, stored: s.stored}
 }
 
 // OnNode reports whether the snapshot is on a node.
@@ -110,6 +114,22 @@ func (s *Source) OpenOnNode(ctx context.Context, f *fleet.Fleet, plane *topology
 	s.Described = &d
 	s.Input.Sums = snapshot.Sums{Database: d.SHA256, File: d.File.SHA256}
 	return s.checkStored(d.SHA256)
+}
+
+// CheckSound returns the error with which a restore would refuse the snapshot, which must be open.
+func (s *Source) CheckSound() error {
+	state := soundness.State{Name: cmp.Or(s.Name, s.Input.Path), AllowCorrupt: s.Input.AllowCorrupt}
+	if s.OnNode() {
+		state.Alarms = s.Described.Alarms
+		return state.Check(soundness.Restore)
+	}
+
+	facts, err := s.File.Facts()
+	if err != nil {
+		return err
+	}
+	state.Alarms = facts.Alarms
+	return state.Check(soundness.Restore)
 }
 
 // Close releases a local snapshot.

@@ -23,6 +23,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 )
 
 // ErrSilent is returned if a node does not answer in time.
@@ -388,6 +389,7 @@ func ReadSnapshot(ctx context.Context, in *snapshot.Input) topology.Snapshot {
 	s.Err = err
 	s.Revision = source.Changed()
 	s.Index = source.ConsistentIndex
+	s.Corrupt = soundness.State{Alarms: source.Alarms}.Corrupt()
 	if source.Loss != nil {
 		s.Partial = strings.Join(source.Loss.Details(), "; ")
 	}

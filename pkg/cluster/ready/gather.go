@@ -192,7 +192,7 @@ func (b *Backup) read(ctx context.Context, fetch func() (Stored, error)) *cluste
 
 	source := clusterrestore.NewSource(snapshot.Input{Path: b.Path}, nil)
 	if b.Err = source.Open(ctx, nil); b.Err == nil {
-		b.Err = b.describe(source.File)
+		b.Err = cmp.Or(source.CheckSound(), b.describe(source.File))
 	}
 	if b.Err != nil {
 		source.Close()

@@ -30,6 +30,9 @@ func (b *Backup) readOnNode(ctx context.Context, nodes *fleet.Fleet, plane *topo
 	if b.Err = source.OpenOnNode(ctx, nodes, plane, false); b.Err != nil {
 		return nil
 	}
+	if b.Err = source.CheckSound(); b.Err != nil {
+		return nil
+	}
 	s := source.Described
 	b.Path = b.Name
 	b.Until = s.Taken

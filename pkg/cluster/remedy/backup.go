@@ -11,6 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
@@ -70,6 +71,7 @@ func (s *Search) describe(ctx context.Context, from *Source) error {
 	from.Revision = found.Revision
 	from.Time = found.Time
 	from.Undated = found.Undated
+	from.corrupt = found.Corrupt
 	from.data = data{Copy: found.Copy(), name: from.Name}
 	for _, m := range found.Listed {
 		from.listed = append(from.listed, schema.Member{Name: m.Name, PeerURLs: m.PeerURLs})
@@ -133,6 +135,7 @@ func (s *Search) readRemote(ctx context.Context, from *clusterrestore.Source) (f
 	}
 	remote := from.Described
 	found = topology.Snapshot{Revision: remote.Revision, Index: remote.Index, Time: remote.Taken, Undated: remote.Undated}
+	found.Corrupt = soundness.State{Alarms: remote.Alarms}.Corrupt()
 	for _, m := range remote.Members {
 		found.Listed = append(found.Listed, topology.Member{Name: m.Name, PeerURLs: m.PeerURLs})
 		if m.ID != 0 {

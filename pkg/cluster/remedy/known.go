@@ -60,7 +60,7 @@ func (s *Search) mentionIfNewer(k inventory.KnownBackup, given *Source) {
 // improves returns a function that reports whether data with an end can be better than best and own. Both may be nil.
 func improves(best, own *Source) func(evidence.Copy) bool {
 	return func(end evidence.Copy) bool {
-		afterBest := best == nil || best.facts().OtherCA || end.Revision > best.Revision || !end.SameHistory(best.data.Copy)
+		afterBest := best == nil || best.facts().OtherCA || best.isLastResort() || end.Revision > best.Revision || !end.SameHistory(best.data.Copy)
 		return afterBest && (own == nil || own.Partial() || end.Revision > own.Revision)
 	}
 }

@@ -51,6 +51,7 @@ const (
 	Loss        Risk = "loss"         // a part of the database or the log is lost, or newer data is set aside
 	Backup      Risk = "backup"       // the writes after a backup are lost
 	Divergent   Risk = "divergent"    // data of another history is set aside, or the backup is from another cluster
+	Corrupt     Risk = "corrupt"      // the data has the alarm CORRUPT
 	OtherRun    Risk = "other-run"    // recover has not started the run from this account
 	OtherSource Risk = "other-source" // the data is not from the argument
 	Compaction  Risk = "compaction"   // the old revisions remain only in a snapshot
@@ -61,7 +62,7 @@ const (
 
 // Risks returns all risks.
 func Risks() []Risk {
-	return []Risk{Unproven, Repair, Loss, Backup, Divergent, OtherRun, OtherSource, Compaction, Restart, Reconfigure}
+	return []Risk{Unproven, Repair, Loss, Backup, Divergent, Corrupt, OtherRun, OtherSource, Compaction, Restart, Reconfigure}
 }
 
 // Remedy is the beginning of the advice for a control plane.

@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
@@ -39,6 +40,7 @@ type Source struct {
 	Loan *fleet.Loan `json:"-"` // instead of Path
 
 	argument bool
+	corrupt  bool            // it is a backup with the alarm CORRUPT
 	known    bool            // it is one of the backups that the nodes know
 	stranger bool            // no CA is known, and none of its members has the name or address of a node
 	listed   []schema.Member // the members in a backup or a directory
@@ -134,7 +136,7 @@ func (s *Search) best(ctx context.Context) (*Source, error) {
 		return nil, err
 	}
 
-	if backup != nil && !backup.facts().OtherCA && s.needsBase(own) {
+	if backup != nil && !backup.facts().OtherCA && s.needsBase(own) && (own == nil || !backup.isLastResort()) {
 		replayed, err := s.replayOnBackup(ctx, backup)
 		switch {
 		case err != nil:
@@ -221,6 +223,10 @@ func (s *Search) pass(what string, why error) {
 	s.Passed = append(s.Passed, fmt.Sprintf("%s cannot be used: %v", what, why))
 }
 
+// isLastResort reports whether any other data of the cluster is preferred: a restore would refuse the source, and the user
+// has not named it.
+func (s *Source) isLastResort() bool { return s.corrupt && !s.argument }
+
 // better returns the newer of two sources, or else the first. Both may be nil.
 func (s *Search) better(a, b *Source) *Source {
 	if a == nil || b == nil {
@@ -228,6 +234,11 @@ func (s *Search) better(a, b *Source) *Source {
 	}
 	if evidence.BestCopy([]*Source{a, b}, (*Source).facts) == b {
 		a, b = b, a
+	}
+	if a.isLastResort() && !b.corrupt && !b.facts().OtherCA {
+		s.Passed = append(s.Passed, fmt.Sprintf("%s has revision %d and the alarm CORRUPT, and is not used; to restore it anyway: %s",
+			a.Name, a.Revision, hint.Plugin("restore", a.Name).Switch(soundness.AllowFlag).For(s.Fleet)))
+		return b
 	}
 
 	text := fmt.Sprintf("%s has revision %d, and is not used", b.Name, b.Revision)

@@ -103,6 +103,7 @@ type Snapshot struct {
 	Modified time.Time `json:"-"`                 // of its file
 	Index    uint64    `json:"-"`                 // last entry of the log that it contains; 0: not known
 	Partial  string    `json:"partial,omitempty"` // what is lost, if it is the result of a partial salvage
+	Corrupt  bool      `json:"corrupt,omitempty"` // it has the alarm CORRUPT, so its restore has to be accepted
 }
 
 // lists reports whether a member in the snapshot has the address of a node.

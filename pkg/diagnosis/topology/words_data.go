@@ -120,6 +120,8 @@ func (c *ControlPlane) lossClause(l Loss) string {
 	switch {
 	case l.Err != nil:
 		return fmt.Sprintf("Snapshot %s cannot be read: %v", l.Path, l.Err)
+	case l.Corrupt:
+		return fmt.Sprintf("%s has revision %d and the alarm CORRUPT, so its values may be wrong, and a restore refuses it without --allow-corrupt", name, l.Revision)
 	case l.Partial != "":
 		return fmt.Sprintf("%s has revision %d, and is a PARTIAL salvage: %s", name, l.Revision, l.Partial)
 	case l.Error != "":

@@ -5,6 +5,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 )
 
 // Rebuild starts a cluster on a new machine. All paths are on that machine.
@@ -17,12 +18,17 @@ type Rebuild struct {
 	Ignore    []string // checks of kubeadm whose errors become warnings
 	Network   string   // CIDR of the machines; "" is the network of the default route
 
+	AllowCorrupt bool // accept a snapshot with the alarm CORRUPT
+
 	PKI string // file with the tar archive that PlanRebuild has received
 	ID  string // of the plan that PlanRebuild has returned
 }
 
 func (r Rebuild) arguments() arguments {
 	args := command("rebuild", r.Snapshot).flag("kubeadm-config", r.Config).flag("endpoint", r.Endpoint).each("assert-destroyed", r.Destroyed)
+	if r.AllowCorrupt {
+		args = args.with("--" + soundness.AllowFlag)
+	}
 	return args.flag("from-archive", r.Archive).list("ignore-preflight-errors", r.Ignore).flag("network", r.Network)
 }
 

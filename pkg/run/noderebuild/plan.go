@@ -24,6 +24,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/restore/identity"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 )
 
 // APIVersion and Kind identify a plan.
@@ -41,8 +42,9 @@ type Plan struct {
 	ID         string    `json:"id"`
 
 	Snapshot  string `json:"snapshot,omitempty"`
-	SHA256    string `json:"sha256,omitempty"` // of the snapshot's database
-	Member    string `json:"member"`           // name of this machine, for etcd and Kubernetes
+	SHA256    string `json:"sha256,omitempty"`  // of the snapshot's database
+	Corrupt   bool   `json:"corrupt,omitempty"` // the snapshot has the alarm CORRUPT, which the user has accepted
+	Member    string `json:"member"`            // name of this machine, for etcd and Kubernetes
 	Address   string `json:"address"`
 	Token     string `json:"initialClusterToken,omitempty"`
 	ClusterID string `json:"clusterID,omitempty"` // hex, of the new cluster of one member
@@ -119,6 +121,8 @@ type Request struct {
 	Endpoint  string   // new HOST:PORT of the API servers; "": unchanged
 	Destroyed []string // old members that, as the user asserts, will never run again
 	Archive   string   // URL of the archive that contains the snapshot, "" if there is none
+
+	AllowCorrupt bool // accept a snapshot with the alarm CORRUPT
 }
 
 // Make checks that the cluster can be rebuilt on this machine, and returns a plan. It changes nothing.
@@ -130,6 +134,16 @@ func Make(ctx context.Context, host kubeadm.Node, r Request) (*Plan, error) {
 	if err := checkVersion(r.Snapshot); err != nil {
 		return nil, err
 	}
+
+	state, err := soundness.OfFile(ctx, r.Snapshot)
+	if err != nil {
+		return nil, err
+	}
+	state.AllowCorrupt = r.AllowCorrupt
+	if err := state.Check(soundness.Restore); err != nil {
+		return nil, err
+	}
+	p.Corrupt = state.Corrupt()
 
 	if p.Snapshot, err = filepath.Abs(r.Snapshot.Name()); err != nil { // the run may be resumed from another directory
 		return nil, err

@@ -148,7 +148,8 @@ func (m *machine) restore(ctx context.Context) error {
 
 	_, err = restore.Run(ctx, restore.Config{
 		Path: m.plan.Snapshot, Input: m.Snapshot, Cluster: cluster, Targets: []restore.Target{target}, ExpectSHA256: m.plan.SHA256,
-		Bump: restore.Bump{Mode: restore.BumpAuto}, MarkCompacted: true, Progress: m.Progress, FS: m.FS,
+		AllowCorrupt: m.plan.Corrupt,
+		Bump:         restore.Bump{Mode: restore.BumpAuto}, MarkCompacted: true, Progress: m.Progress, FS: m.FS,
 	})
 	if err != nil {
 		return err

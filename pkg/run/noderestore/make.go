@@ -170,7 +170,7 @@ func Decide(ctx context.Context, in *snapshot.Input, b Basis) (Decided, error) {
 	d.Token = cluster.Token
 	d.ClusterID = notation.IDField(cluster.ID)
 	d.ID = notation.NewRunID(b.Now, d.Token[len(d.Token)-4:])
-	notes, err := d.chooseRevision(f, cluster, path, b)
+	notes, err := d.chooseRevision(f, cluster, path, in.AllowCorrupt, b)
 	if err != nil {
 		return Decided{}, err
 	}
@@ -205,9 +205,9 @@ func (d *Decision) chooseVersions(ctx context.Context, f *snapshot.File) error {
 }
 
 // chooseRevision chooses the first revision of the new cluster, by the same rule as all restores (I5).
-func (d *Decision) chooseRevision(f *snapshot.File, cluster *membership.Cluster, path string, b Basis) (notes []string, err error) {
+func (d *Decision) chooseRevision(f *snapshot.File, cluster *membership.Cluster, path string, allowCorrupt bool, b Basis) (notes []string, err error) {
 	r, err := restore.Decide(f, restore.Config{
-		Path: path, Cluster: cluster, SkipHashCheck: d.Snapshot.SkipHashCheck,
+		Path: path, Cluster: cluster, SkipHashCheck: d.Snapshot.SkipHashCheck, AllowCorrupt: allowCorrupt,
 		Bump:          restore.Bump{Mode: restore.BumpByData},
 		MarkCompacted: true,
 		Seen:          b.Seen,
@@ -217,6 +217,7 @@ func (d *Decision) chooseRevision(f *snapshot.File, cluster *membership.Cluster,
 		return nil, err
 	}
 
+	d.Snapshot.Corrupt = r.Snapshot.Corrupt
 	d.Proof = r.Revision.Proof
 	d.Revision = r.Revision.Restored
 	d.Compacted = r.Revision.Compacted

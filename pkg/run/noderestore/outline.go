@@ -18,6 +18,7 @@ type Outline struct {
 	Undated  bool               `json:"undated,omitempty"` // Taken is only the time of the file
 	Modified time.Time          `json:"modified"`          // of the file
 	Members  []schema.Member    `json:"members"`           // one that has joined after the member list was written has the ID 0
+	Alarms   []snapshot.Alarm   `json:"alarms,omitempty"`
 	Machines []contents.Machine `json:"machines"`
 	Excerpt  *preflight.Excerpt `json:"excerpt"`
 	Past     *downgrade.Past    `json:"past,omitempty"` // only for a downgrade
@@ -31,6 +32,12 @@ func (o *Outline) Read(ctx context.Context, f *snapshot.File, forDowngrade bool)
 	}
 	o.Taken, o.Undated = contents.TimeOf(f, info)
 	o.Modified = info.ModTime()
+
+	facts, err := f.Facts()
+	if err != nil {
+		return err
+	}
+	o.Alarms = facts.Alarms
 
 	if o.Members, err = contents.Members(ctx, f); err != nil {
 		return err

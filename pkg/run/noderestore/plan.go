@@ -114,6 +114,7 @@ type Snapshot struct {
 	Ahead         bool      `json:"ahead,omitempty"`          // its last change is newer than all old data, so that data is incomplete
 	SkipHashCheck bool      `json:"skipHashCheck"`            // it has no hash at its end, because it is a copy of a database file
 	Partial       bool      `json:"partial,omitempty"`        // it is the result of a partial salvage
+	Corrupt       bool      `json:"corrupt,omitempty"`        // it has the alarm CORRUPT, which the user has accepted
 
 	DataDirOmitted bool `json:"dataDirOmitted,omitempty"` // dataDir is only kubeadm's default, because another program has written its kubeadm-config
 }
@@ -126,7 +127,8 @@ type Voter struct {
 
 // Input returns a new input for the snapshot of the plan.
 func (p *Plan) Input() *snapshot.Input {
-	return &snapshot.Input{Path: p.Decision.Snapshot.Path, SkipHashCheck: p.Decision.Snapshot.SkipHashCheck}
+	s := p.Decision.Snapshot
+	return &snapshot.Input{Path: s.Path, SkipHashCheck: s.SkipHashCheck, AllowCorrupt: s.Corrupt}
 }
 
 // Encode returns the plan as JSON, for a file.

@@ -41,7 +41,7 @@ func (m *machine) stage(ctx context.Context) error {
 	endLowPriority := task.LowerPriorityUnless(m.Urgent) // the old cluster may still be serving from this disk
 	done, err := restore.Run(ctx, restore.Config{
 		Path: d.Snapshot.Path, Input: m.Snapshot, Cluster: cluster, Targets: []restore.Target{into},
-		ExpectSHA256: d.Snapshot.SHA256, SkipHashCheck: d.Snapshot.SkipHashCheck,
+		ExpectSHA256: d.Snapshot.SHA256, SkipHashCheck: d.Snapshot.SkipHashCheck, AllowCorrupt: d.Snapshot.Corrupt,
 		Bump:          restore.Bump{Mode: restore.BumpBy, By: d.Proof.Bump},
 		MarkCompacted: true, Lock: true,
 		TargetVersion: d.TargetVersion,

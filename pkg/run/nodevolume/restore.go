@@ -53,7 +53,7 @@ func (r *Run) Stage(ctx context.Context, plan *noderestore.Plan, snapshot string
 	defer task.LowerPriorityUnless(urgent)()
 	done, err := restore.Run(ctx, restore.Config{
 		Path: snapshot, Cluster: cluster, Targets: []restore.Target{into},
-		ExpectSHA256: d.Snapshot.SHA256, SkipHashCheck: d.Snapshot.SkipHashCheck,
+		ExpectSHA256: d.Snapshot.SHA256, SkipHashCheck: d.Snapshot.SkipHashCheck, AllowCorrupt: d.Snapshot.Corrupt,
 		Bump: restore.Bump{Mode: restore.BumpBy, By: d.Proof.Bump}, MarkCompacted: true, TargetVersion: d.TargetVersion,
 	})
 	if err != nil {

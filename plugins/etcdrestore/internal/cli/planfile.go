@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -50,7 +51,7 @@ func (f PlanFile) Read(ctx context.Context) ([]byte, error) {
 		return nil, exitcode.Usage(output.WithHint(fmt.Errorf("%s is a plan, and --downgrade cannot change a plan", f.Path),
 			"if the plan was made with this flag, omit it; otherwise name the snapshot instead of the plan"))
 	}
-	if err := f.Refuse("exclude-node", "members", "member", "assert-destroyed", "skip-hash-check"); err != nil {
+	if err := f.Refuse("exclude-node", "members", "member", "assert-destroyed", "skip-hash-check", soundness.AllowFlag); err != nil {
 		return nil, err
 	}
 

@@ -12,7 +12,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 )
 
@@ -24,6 +26,7 @@ type RebuildOptions struct {
 	Destroyed       []string
 	IgnorePreflight []string
 	Network         string
+	AllowCorrupt    bool
 }
 
 // AddFlags adds the flags to fs.
@@ -34,12 +37,13 @@ func (o *RebuildOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.Network, "network", "", "`CIDR` in which the machines reach each other (default: the network of their default route)")
 	fs.StringSliceVar(&o.Destroyed, "assert-destroyed", nil, "confirm that the old members `NAMES` will never run with their data again")
 	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "`CHECKS` of kubeadm whose errors are only warnings, or all")
+	fs.BoolVar(&o.AllowCorrupt, soundness.AllowFlag, false, command.AllowCorruptUsage)
 }
 
 // Words returns the flags as the user would type them.
 func (o *RebuildOptions) Words() string {
 	return hint.Command{}.Flag("pki", o.PKI).Flag("kubeadm-config", o.Config).Flag("endpoint", o.Endpoint).Flag("network", o.Network).
-		List("assert-destroyed", o.Destroyed).List("ignore-preflight-errors", o.IgnorePreflight).Words()
+		List("assert-destroyed", o.Destroyed).List("ignore-preflight-errors", o.IgnorePreflight).When(o.AllowCorrupt, soundness.AllowFlag).Words()
 }
 
 // CheckLater returns an error if the snapshot at path is from an earlier point in time of an archive,

@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	helperpod "github.com/etcd-restore/etcd-restore/pkg/link/pod"
 	"github.com/etcd-restore/etcd-restore/pkg/link/ssh"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -409,7 +410,7 @@ func (o advice) PlanAgain(snapshot string, stored *clusterrestore.Plan) string {
 func storedFlags(p *clusterrestore.Plan) string {
 	d := &p.Decision
 	return hint.Command{}.Flag("exclude-node", p.Excluded...).Flag("assert-destroyed", d.Destroyed...).
-		When(d.Snapshot.SkipHashCheck, "skip-hash-check").When(d.Downgrade != "", "downgrade").Words()
+		When(d.Snapshot.SkipHashCheck, "skip-hash-check").When(d.Snapshot.Corrupt, soundness.AllowFlag).When(d.Downgrade != "", "downgrade").Words()
 }
 
 // deniedSteps returns the steps in the hint of an error if an API server denies access to the nodes.

@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -69,7 +70,7 @@ type PlanOptions struct {
 	cli.ClusterOptions
 	ChoiceOptions
 	Source          string         // path of a snapshot or a plan
-	Snapshot        snapshot.Input // --snapshot and --skip-hash-check
+	Snapshot        snapshot.Input // --snapshot, --skip-hash-check and --allow-corrupt
 	Mode            string
 	Destroyed       []string
 	IgnorePreflight []string
@@ -95,6 +96,7 @@ func (o *PlanOptions) AddFlags(fs *pflag.FlagSet) {
 	addModeFlag(fs, &o.Mode)
 	addDestroyedFlag(fs, &o.Destroyed)
 	fs.BoolVar(&o.Snapshot.SkipHashCheck, "skip-hash-check", false, "accept a copy of a database, which has no hash, after checking its structure")
+	fs.BoolVar(&o.Snapshot.AllowCorrupt, soundness.AllowFlag, false, command.AllowCorruptUsage)
 	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "`CHECKS` whose errors are only warnings, or all")
 	fs.BoolVar(&o.Downgrade, "downgrade", false, cli.DowngradeUsage)
 	o.given = cli.Given(fs)
@@ -173,7 +175,7 @@ func (o *PlanOptions) prepare(ctx context.Context, use func(restoration) error) 
 		return err
 	}
 
-	r.Source = clusterrestore.NewSource(snapshot.Input{Path: path, SkipHashCheck: o.Snapshot.SkipHashCheck}, r.Stored)
+	r.Source = clusterrestore.NewSource(snapshot.Input{Path: path, SkipHashCheck: o.Snapshot.SkipHashCheck, AllowCorrupt: o.Snapshot.AllowCorrupt}, r.Stored)
 	return withRestore(ctx, &o.ClusterOptions, r, use)
 }
 
@@ -190,7 +192,7 @@ func (o *PlanOptions) givenFlags() string {
 			flags = flags.Flag(f.flag, f.value)
 		}
 	}
-	return flags.When(o.Snapshot.SkipHashCheck, "skip-hash-check").When(o.Downgrade, "downgrade").Words()
+	return flags.When(o.Snapshot.SkipHashCheck, "skip-hash-check").When(o.Snapshot.AllowCorrupt, soundness.AllowFlag).When(o.Downgrade, "downgrade").Words()
 }
 
 // addModeFlag adds --data-dir-mode to fs.

@@ -55,6 +55,7 @@ The risks for --accept are:
   backup        writes after the restored data are lost
   divergent     data with another history is set aside, or the backup is from
                 another cluster
+  corrupt       the data has the alarm CORRUPT, so its values may be wrong
   other-run     another user or command may have begun the unfinished restore
                 or rejoin
   other-source  the source is not the backup you named

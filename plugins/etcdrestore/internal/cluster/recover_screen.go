@@ -435,6 +435,10 @@ func (s *screen) setPlan(r clusterPlanReport, plane *topology.ControlPlane, hint
 	if s.Source.Backup && (losesRevisions || plan.Decision.Snapshot.Partial) {
 		s.Loses = r.lost()
 	}
+	if plan.Decision.Snapshot.Corrupt {
+		s.Risks = append(s.Risks, remedy.Corrupt)
+		s.Loses = "values may be wrong, because the data has the alarm CORRUPT; other loss: " + s.Loses
+	}
 
 	back := wayBackFrom(plan.ID(), s.leftOut, plan.Decision.OldClusters, hasOldData(plane) || !s.Source.Backup, hints)
 	back = back.without(withoutOldData(plan))

@@ -196,13 +196,14 @@ func (r *recovering) restore(ctx context.Context, s *screen, chosen *remedy.Reme
 		Source: source.Snapshot(), Plane: chosen.Plane, Destroyed: r.Destroyed, Ignore: r.IgnorePreflight, Mode: r.Mode, Estimate: !r.Yes,
 	}
 
-	worse := slices.ContainsFunc(s.Risks, func(risk remedy.Risk) bool { return !slices.Contains(accepted, risk) })
+	request.Source.Input.AllowCorrupt = true // the screen has it as a risk
 	return r.withPlan(ctx, request, func(plan restoration) error {
 		if err := plan.check(ctx, false); err != nil {
 			return err
 		}
 
 		s.setPlan(plan.report(), chosen.Plane, r.Hints())
+		worse := slices.ContainsFunc(s.Risks, func(risk remedy.Risk) bool { return !slices.Contains(accepted, risk) })
 		if !switched || worse {
 			if err := r.confirmPlan(ctx, s, chosen, plan); err != nil {
 				return err

@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/workflow"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
 )
@@ -63,6 +64,7 @@ type RollbackOptions struct {
 	Yes             bool
 	ExcludeNode     []string
 	IgnorePreflight []string
+	AllowCorrupt    bool
 
 	download *scratch.Dir // has the snapshot of a StatefulSet's old data; nil: there is none
 }
@@ -74,12 +76,16 @@ func (o *RollbackOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "with --to-old-data: do not ask for confirmation")
 	fs.StringArrayVar(&o.ExcludeNode, "exclude-node", nil, "with --to-old-data: exclude this `NODE` (repeatable)")
 	fs.StringSliceVar(&o.IgnorePreflight, "ignore-preflight-errors", nil, "with --to-old-data: `CHECKS` whose errors are only warnings, or all")
+	fs.BoolVar(&o.AllowCorrupt, soundness.AllowFlag, false, "with --to-old-data: accept old data with the alarm CORRUPT")
 }
 
 // Validate reports invalid and conflicting flags.
 func (o *RollbackOptions) Validate(args []string) error {
 	if o.ToOldData && slices.Contains(args, "") { // an unset variable must not select the last restore
 		return errors.New("RUN is empty")
+	}
+	if o.AllowCorrupt && !o.ToOldData {
+		return errors.New("--allow-corrupt requires --to-old-data")
 	}
 	hasRestoreFlags := o.Yes || len(o.ExcludeNode) > 0 || len(o.IgnorePreflight) > 0
 	if !o.ToOldData && hasRestoreFlags {
@@ -122,6 +128,9 @@ func (o *RollbackOptions) toOldData(ctx context.Context, run string) error {
 	}
 
 	request.Ignore = clusterrestore.OtherChecks(o.IgnorePreflight)
+	if request.Source != nil {
+		request.Source.Input.AllowCorrupt = o.AllowCorrupt
+	}
 	use := func(r restoration) error {
 		if err := confirmRestore(ctx, &o.ClusterOptions, r, consent{yes: o.Yes, undoes: withAge(history, run)}); err != nil {
 			return err

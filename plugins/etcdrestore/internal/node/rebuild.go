@@ -115,7 +115,7 @@ func (o *NodeRebuildOptions) Run(ctx context.Context) error {
 
 	plan, err := noderebuild.Make(ctx, o.Node(), noderebuild.Request{
 		Machine: o.Machine.machine(o.Cluster.Network, o.Cluster.IgnorePreflight), Snapshot: f, Config: config, PKI: pki, Endpoint: o.Cluster.Endpoint, Destroyed: o.Cluster.Destroyed,
-		Archive: cmp.Or(o.Archive, o.Archives.URL(file)),
+		Archive: cmp.Or(o.Archive, o.Archives.URL(file)), AllowCorrupt: o.Cluster.AllowCorrupt,
 	})
 	if err != nil {
 		return err
