@@ -95,8 +95,13 @@ func TestRecoverFiles(t *testing.T) {
 	})
 	step(t, "half of a restore by hand", func(t *testing.T) {
 		s.node.Snapshot(t, snapshot)
+		s.node.Must(t, lab.Etcdctl("put", "/later", "write")...)
 		r.halt(t, "etcdutl snapshot restore "+snapshot+" --data-dir /var/lib/etcd-restored\nsed -i 's|--data-dir=.*|&-restored|' "+etcd)
-		r.fixFiles(t, "at the data in /var/lib/etcd-restored")
+		r.awaitDiagnosis(t, "at the data in /var/lib/etcd-restored")
+		if refused := r.work.Run(t, "bash", "-c", r.recoverCommand()+" --yes --accept restart,reconfigure"); !strings.Contains(refused.Stderr, "loss") {
+			t.Errorf("recover does not ask for the risk loss:\n%s%s", refused.Stdout, refused.Stderr)
+		}
+		r.fixFiles(t, "at the data in /var/lib/etcd-restored", "loss")
 		requireText(t, s.kubectl(t, "-n", "kube-system", "get", "configmap", "kubeadm-config", "-o", "yaml"), "dataDir: /var/lib/etcd-restored")
 	})
 	step(t, "reboot", func(t *testing.T) {
@@ -169,10 +174,11 @@ func (r *reader) halt(t *testing.T, script string) {
 }
 
 // fixFiles waits until recover shows a text, lets it act, and returns its output. A second recover must find nothing.
-func (r *reader) fixFiles(t *testing.T, shown string) string {
+func (r *reader) fixFiles(t *testing.T, shown string, moreRisks ...string) string {
 	t.Helper()
 	r.awaitDiagnosis(t, shown)
-	result := r.work.Run(t, "bash", "-c", r.recoverCommand()+" --yes --accept restart,reconfigure")
+	risks := strings.Join(append([]string{"restart", "reconfigure"}, moreRisks...), ",")
+	result := r.work.Run(t, "bash", "-c", r.recoverCommand()+" --yes --accept "+risks)
 	t.Log(result.Stderr, result.Stdout)
 	requireCode(t, done, result)
 
