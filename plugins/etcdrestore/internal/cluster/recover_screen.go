@@ -64,7 +64,7 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 	s := &screen{
 		Remedy:  chosen.Kind,
 		Broken:  v.Message,
-		Loses:   "none",
+		Loses:   lossWithoutRepair(chosen.Plane),
 		Members: chosen.Members,
 		Risks:   append([]remedy.Risk{}, chosen.Risks...),
 		Notes:   []string{},
