@@ -254,7 +254,8 @@ func TestRestoreWithoutFile(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "then.db")
-	same := []string{"--archive-key", archiveKey, "--bump-revision", "5", "--mark-compacted", "--initial-cluster-token", "x"}
+	token := restored(t, archived+"@rev:10", "--archive-key", archiveKey, "--dry-run", "--data-dir", filepath.Join(dir, "direct")).InitialClusterToken
+	same := []string{"--archive-key", archiveKey, "--bump-revision", "5", "--mark-compacted", "--initial-cluster-token", token}
 	for _, args := range [][]string{
 		{"save", file, "--from", archived + "@rev:10", "--archive-key", archiveKey},
 		append([]string{"restore", archived + "@rev:10", "--data-dir", filepath.Join(dir, "direct")}, same...),

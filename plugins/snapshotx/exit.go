@@ -23,8 +23,6 @@ func exitTable() exitcode.Table {
 		{Is: errFindings, Code: exitcode.Integrity},
 		{Is: errArchiveFindings, Code: exitcode.Integrity},
 		{Is: drill.ErrDiffers, Code: exitcode.Integrity},
-		{Is: errSplit, Code: exitcode.Refused},
-		{Is: errSecondCluster, Code: exitcode.Refused},
 		{Is: identity.ErrSplit, Code: exitcode.Refused},
 		{Is: identity.ErrMoving, Code: exitcode.Refused},
 		{Is: identity.ErrRepeated, Code: exitcode.Refused},

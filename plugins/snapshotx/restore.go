@@ -18,6 +18,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
+	"github.com/etcd-restore/etcd-restore/pkg/restore/identity"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
@@ -40,17 +41,23 @@ that restores each member on its own host has to add these, on every host:
 
 Without them, the command changes nothing and lists the commands for all hosts.
 Add them before the playbook deletes the old data. Other data gets that bump by
-default, and the token gets a suffix, so that only members with the same
-revision can connect. For the other differences, see "help compatibility".
+default, and the token gets a suffix, so that only members with the same data
+can connect. An archive always gets that suffix, and needs a fixed point in time
+such as @rev:N instead of @-10m. This machine records each restored member, and
+refuses to repeat its IDs or its revision, unless etcd has never served from
+the first directory. A token and a number in --bump-revision switch off suffix
+and refusal for a file, and give exactly the IDs and the revision of etcdutl.
+For the other differences, see "help compatibility".
 
 A data directory is created only when it is complete and synced to disk. Missing
 parent directories are created, too. Existing files are never overwritten. By
 default, the new cluster gets a random token, so that members of the old cluster
 cannot communicate with it.
 
-Without --initial-cluster, the new cluster has one member. If this machine has
-the address of one of the snapshot's members, the command then connects to the
-peer URLs of these members, and refuses if another one is still running.
+Without --initial-cluster, the new cluster has one member. The command refuses
+if a new member takes the peer URL of an old one, and an old member that is left
+out is still running. Without --initial-cluster, it also refuses if this machine
+only has the address of an old member.
 
 Clients must never see a revision lower than one they have already seen. So the
 revision is raised above all revisions that --seen-data-dir, --seen-endpoint and
@@ -118,27 +125,25 @@ func isSHA256(s string) bool {
 
 // Run restores the snapshot, or prints the plan of a dry run.
 func (o *RestoreOptions) Run(ctx context.Context) error {
-	cfg, err := o.config(ctx)
+	request, err := o.request(ctx)
 	if err != nil {
 		return err
 	}
+	defer request.Config.Input.Close()
+	return o.explainSecondCluster(o.restore(ctx, request))
+}
 
-	if past := o.Archives.Past(o.File); past != nil && o.direct(cfg) {
-		cfg.Make = past.Make
-	} else if err := o.Archives.Write(ctx, o.File); err != nil {
-		return err
+// restore carries out the request, unless it is refused or a dry run.
+func (o *RestoreOptions) restore(ctx context.Context, request *identity.Request) error {
+	cfg, err := request.Decide(ctx)
+	if refusal, refused := errors.AsType[*identity.Refusal](err); refused {
+		return o.refuse(cfg, refusal)
 	}
-
-	defer func() { cfg.Input.Close() }() // the next call can open the snapshot
-	cfg, err = o.sameOnAllHosts(ctx, cfg)
 	if err != nil {
 		return err
 	}
 	if o.DryRun {
 		return o.dryRun(ctx, cfg)
-	}
-	if err := o.refuseSplit(ctx, cfg); err != nil {
-		return err
 	}
 
 	reporter := o.Reporter(o.streams)
@@ -152,6 +157,7 @@ func (o *RestoreOptions) Run(ctx context.Context) error {
 	}
 
 	reporter.Finish()
+	request.Remember(plan)
 	o.annotate(cfg, plan)
 	plan.Notes = append(plan.Notes, o.owners(plan)...)
 	others := o.otherHosts(cfg, plan)
@@ -167,15 +173,7 @@ func (o *RestoreOptions) dryRun(ctx context.Context, cfg restore.Config) error {
 	}
 
 	o.annotate(cfg, plan)
-	result := planResult(plan, true, nil)
-	if o.differsByHost(cfg) {
-		commands, err := o.attempt(cfg, *plan)
-		if err != nil {
-			return err
-		}
-		result.Simple = attemptText(plan, commands)
-	}
-	return result.Print(o.streams.Out, o.Format)
+	return planResult(plan, true, nil).Print(o.streams.Out, o.Format)
 }
 
 // annotate prints the warnings about a plan, and adds the notes of this command to it.
@@ -275,9 +273,6 @@ func (o *RestoreOptions) config(ctx context.Context) (restore.Config, error) {
 		cfg.Path = "standard input"
 		cfg.Stream = o.streams.In
 	}
-	if o.InitialCluster == "" {
-		cfg.Accept = o.refuseSecondCluster
-	}
 
 	if o.AllMembers {
 		cfg.Parent = o.OutputDir
@@ -300,21 +295,9 @@ func byName(members []membership.Member) []membership.Member {
 	return slices.SortedFunc(slices.Values(members), func(a, b membership.Member) int { return strings.Compare(a.Name, b.Name) })
 }
 
-// cluster returns the new membership.
+// cluster returns the new members, with a random token.
 func (o *RestoreOptions) cluster() (*membership.Cluster, error) {
-	token := o.Token
-	if token == "" {
-		var err error
-		if token, err = membership.NewToken(); err != nil {
-			return nil, err
-		}
-	}
-	return o.clusterWith(token)
-}
-
-// clusterWith returns the new membership with a token.
-func (o *RestoreOptions) clusterWith(token string) (*membership.Cluster, error) {
-	c, err := membership.New(o.initialCluster(), token, o.Learners)
+	c, err := identity.New(o.initialCluster(), o.Learners)
 	return c, output.WithHint(err, "write --initial-cluster NAME=https://10.0.0.1:2380,… and --learner NAME")
 }
 

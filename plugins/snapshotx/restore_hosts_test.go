@@ -46,7 +46,7 @@ func TestOldWatchOfOtherData(t *testing.T) {
 // TestOneHostWithOtherData checks that only members with the same revision get the same cluster ID, and that explicit
 // flags give the ID of etcdutl.
 func TestOneHostWithOtherData(t *testing.T) {
-	t.Parallel()
+	ownRecords(t)
 	file := plainSnapshot(t, true)
 	flags := func(more ...string) []string {
 		return append(more, "--name", "m1", "--initial-cluster", initialCluster3, "--initial-cluster-token", "t", "--data-dir", filepath.Join(t.TempDir(), "m"))

@@ -42,7 +42,7 @@ func plainSnapshot(t *testing.T, trailer bool) string {
 // TestEveryRestoreIsANewCluster checks invariant I4: every restore creates a cluster with a new ID, even
 // with the names and URLs of the old one.
 func TestEveryRestoreIsANewCluster(t *testing.T) {
-	t.Parallel()
+	ownRecords(t)
 	file := kubernetesSnapshot(t)
 	const old = "8211f1d0f64f3269" // m0 in the snapshot
 	seen := map[string]bool{old: true}
@@ -106,7 +106,7 @@ func TestOneMemberOfSeveral(t *testing.T) {
 // TestFlagsForPlaybooks adds the flags from the first line of each host's own hint to its command. The members must form one
 // cluster with one database.
 func TestFlagsForPlaybooks(t *testing.T) {
-	t.Parallel()
+	ownRecords(t)
 	kubernetes := kubernetesSnapshot(t)
 	const (
 		token = "--initial-cluster-token=mine"
@@ -122,7 +122,7 @@ func TestFlagsForPlaybooks(t *testing.T) {
 		"other data": {plainSnapshot(t, false) + " --skip-hash-check", false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+			ownRecords(t)
 			commands := ""
 			for _, member := range []string{"m1", "m2", "m3"} {
 				line := fmt.Sprintf("restore %s --name %s --initial-cluster %s", tc.args, member, initialCluster3)
@@ -149,7 +149,7 @@ func TestFlagsForPlaybooks(t *testing.T) {
 
 // TestFlagsForPlaybooksOnStdin adds the flags from the first line of the hint to a restore from standard input.
 func TestFlagsForPlaybooksOnStdin(t *testing.T) {
-	t.Parallel()
+	ownRecords(t)
 	kubernetes, plain := read(t, kubernetesSnapshot(t)), read(t, plainSnapshot(t, true))
 	for _, tc := range []struct {
 		snapshot     []byte

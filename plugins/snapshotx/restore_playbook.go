@@ -1,26 +1,30 @@
 package snapshotx
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
+	"github.com/etcd-restore/etcd-restore/pkg/restore/identity"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 )
 
 // tokenDigits is the number of digits of the snapshot's SHA-256 in a suggested token.
 const tokenDigits = 16
 
-// playbookAdvice returns the first lines of the hint for errSplit: the flags with which the same command line gives the
+// playbookAdvice returns the first lines of the hint for identity.ErrSplit: the flags with which the same command line gives the
 // same cluster on every host. They only depend on the snapshot, so every host prints the same ones.
 //
-// It returns "" if the user has asked for a computed revision, because a fixed bump may be lower.
-func (o *RestoreOptions) playbookAdvice(cfg restore.Config, plan *restore.Plan) string {
-	if chooses(o.BumpRevision.bump().Mode) || len(cfg.Seen) > 0 {
+// It returns "" if such flags are not enough: if a fixed bump may be too low, or if the point in time moves.
+func (o *RestoreOptions) playbookAdvice(cfg restore.Config, refusal *identity.Refusal) string {
+	mayBeTooLow := chooses(o.BumpRevision.bump().Mode) || len(cfg.Seen) > 0 || refusal.Earlier
+	if !errors.Is(refusal, identity.ErrSplit) || mayBeTooLow || o.source() == identity.MovingArchive {
 		return ""
 	}
 
+	plan := refusal.Plan
 	var flags, conditions []string
 	if o.Token == "" {
 		flags = append(flags, fmt.Sprintf("--initial-cluster-token=restored-%.*s", tokenDigits, plan.Snapshot.SHA256))

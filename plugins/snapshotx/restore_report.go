@@ -2,7 +2,6 @@ package snapshotx
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -179,17 +178,13 @@ func place(m restore.Member) string {
 	return where
 }
 
-// errSplit is returned if only one member of several would be restored, with a token, revision or snapshot
-// that the other members may not get (invariant I4).
-var errSplit = errors.New("token, revision and snapshot must be the same for all members")
-
 // omitsMembers reports whether the new cluster has fewer members than the snapshot lists.
 func omitsMembers(cfg restore.Config, plan *restore.Plan) bool {
 	return len(cfg.Cluster.Members) < len(plan.OldMembers)
 }
 
 // warnOfOmitted prints a warning if old members are left out, because they may continue as a cluster of their own, also
-// if refuseSecondCluster has found none running.
+// if none of them answers now.
 func (o *RestoreOptions) warnOfOmitted(cfg restore.Config, plan *restore.Plan) {
 	if !omitsMembers(cfg, plan) {
 		return
@@ -280,7 +275,7 @@ func (o *RestoreOptions) pathFor(name, path string) string {
 
 // commandFor returns the command that restores one member according to plan.
 func (o *RestoreOptions) commandFor(name string, plan *restore.Plan) string {
-	c := hint.SnapshotX("restore", o.File).Flag("name", name)
+	c := o.restoreCommand().Flag("name", name)
 	if o.given("data-dir") {
 		c = c.Flag("data-dir", o.pathFor(name, o.DataDir))
 	}
@@ -293,5 +288,5 @@ func (o *RestoreOptions) commandFor(name string, plan *restore.Plan) string {
 		Flag("bump-revision", fmt.Sprint(bump)).Flag("mark-compacted=", fmt.Sprint(bump > 0)).
 		Flag("expect-sha256", plan.Snapshot.SHA256).Flag("target-version", o.Config.TargetVersion).
 		When(o.Config.SkipHashCheck, "skip-hash-check").When(o.Config.AllowCorrupt, soundness.AllowFlag).
-		When(o.Config.Compact, "compact").When(o.Config.KeepAlarms, "keep-alarms").When(o.Config.ResetAuth, "reset-auth").String()
+		When(o.Config.Compact, "compact").When(o.Config.KeepAlarms, "keep-alarms").When(o.Config.ResetAuth, "reset-auth").For(hints(&o.Archives))
 }

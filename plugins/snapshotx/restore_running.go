@@ -2,7 +2,6 @@ package snapshotx
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,53 +10,31 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
-	"github.com/etcd-restore/etcd-restore/pkg/restore"
+	"github.com/etcd-restore/etcd-restore/pkg/restore/identity"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
-// errSecondCluster is returned if a restore may be meant to repair one member of a cluster that is still running.
-var errSecondCluster = errors.New("the restored member would form a second cluster")
-
-// refuseSecondCluster returns errSecondCluster if this machine has the address of an old member, and another old member
-// is still running. It is for a command line that names no membership, and so does not show what the user wants.
-func (o *RestoreOptions) refuseSecondCluster(ctx context.Context, plan *restore.Plan) error {
-	if len(plan.OldMembers) < 2 {
-		return nil
-	}
-	peers, err := etcdclient.ProbePeers(ctx, plan.OldMembers, o.DialTimeout)
-	if err != nil {
-		return output.WithHint(err, "name the members of the new cluster with --initial-cluster")
+// explainSecondCluster adds the members and the next steps to an [identity.SecondCluster]. It returns other errors unchanged.
+func (o *RestoreOptions) explainSecondCluster(err error) error {
+	second, found := errors.AsType[*identity.SecondCluster](err)
+	if !found {
+		return err
 	}
 
-	// If several members have addresses of this machine, the restore is probably for one that is down.
-	slices.SortStableFunc(peers, func(a, b etcdclient.Peer) int { return cmp.Compare(o.likelihood(b), o.likelihood(a)) })
-	for _, local := range peers {
-		i := slices.IndexFunc(peers, func(p etcdclient.Peer) bool { return p.Listens && p.ID != local.ID })
-		if !local.Local || i < 0 {
-			continue
-		}
-		err := fmt.Errorf("%w: this machine has the address of member %s, and member %s is still running at %s",
-			errSecondCluster, nameOf(local.Member), nameOf(peers[i].Member), output.Clean(strings.Join(peers[i].PeerURLs, ",")))
-		return output.WithHint(err, "%s", o.meanings(plan, local, peers[i]))
+	place := "this machine has"
+	if second.Replaced.Taken {
+		place = "it takes"
 	}
-	return nil
-}
-
-// likelihood ranks the old members by how probably the user wants to restore them.
-func (o *RestoreOptions) likelihood(p etcdclient.Peer) int {
-	switch {
-	case p.Listens:
-		return 0
-	case p.Name != o.Name:
-		return 1
-	}
-	return 2
+	running := second.Running
+	err = fmt.Errorf("%w: %s the address of member %s, and member %s is still running at %s",
+		err, place, nameOf(second.Replaced.Member), nameOf(running.Member), output.Clean(strings.Join(running.PeerURLs, ",")))
+	return output.WithHint(err, "%s", o.meanings(second))
 }
 
 // meanings returns the commands for each thing that the user may want.
-func (o *RestoreOptions) meanings(plan *restore.Plan, local, running etcdclient.Peer) string {
+func (o *RestoreOptions) meanings(second *identity.SecondCluster) string {
+	local, running := second.Replaced, second.Running
 	text := []string{"nothing was changed. Choose what you want to do."}
 	if !local.Listens {
 		text = append(text, fmt.Sprintf("If the other members have a quorum, %s needs no restore. Replace it, and start it with an empty data directory. Add your flags for TLS:", nameOf(local.Member)),
@@ -65,12 +42,24 @@ func (o *RestoreOptions) meanings(plan *restore.Plan, local, running etcdclient.
 	}
 
 	all := o.again("name", "data-dir", "wal-dir", "initial-advertise-peer-urls", "learner", "all-members", "output-dir").
-		Switch("all-members").Flag("output-dir", o.OutputDir).Shell(membershipFlags(plan.OldMembers).Words())
-	separate := o.again().Flag("initial-cluster", o.initialCluster())
+		Switch("all-members").Flag("output-dir", o.OutputDir).Shell(membershipFlags(second.Old).Words())
+	separate := o.again("initial-advertise-peer-urls", "learner").Flag("initial-cluster", o.Name+"="+unusedPeerURL(second.Old))
 	return strings.Join(append(text,
 		"To return the whole cluster to the snapshot, stop all members, and copy each new directory to its host:", lines([]string{all.String()}),
+		"To keep only the members of your command, stop the other ones permanently, and run it again.",
 		"For a separate cluster that does not replace a member, such as for a test:", lines([]string{separate.String()}),
 	), "\n")
+}
+
+// unusedPeerURL returns a peer URL on this machine whose port no old member has.
+func unusedPeerURL(old []schema.Member) string {
+	for port := 2380; ; port += 1000 {
+		suffix := fmt.Sprintf(":%d", port)
+		hasPort := func(url string) bool { return strings.HasSuffix(url, suffix) }
+		if !slices.ContainsFunc(old, func(m schema.Member) bool { return slices.ContainsFunc(m.PeerURLs, hasPort) }) {
+			return "http://localhost" + suffix
+		}
+	}
 }
 
 // replaceCommands returns the commands of etcdctl that replace a member, through a running one.
@@ -89,14 +78,18 @@ func replaceCommands(broken, running schema.Member) []string {
 	return []string{remove + endpoints, add + endpoints}
 }
 
+// restoreCommand returns the command without flags. Its argument selects the same data at any time.
+func (o *RestoreOptions) restoreCommand() hint.Command {
+	if o.File == stdin {
+		return hint.SnapshotX("restore").Shell(stdin)
+	}
+	return hint.SnapshotX("restore", cmp.Or(o.Archives.Pin(o.File).URL, o.File))
+}
+
 // again returns the user's command without some flags, and without credentials.
 func (o *RestoreOptions) again(without ...string) hint.Command {
 	without = append(without, "initial-cluster", "user", "password", "auth-jwt-token")
-	c := hint.SnapshotX("restore", o.File)
-	if o.File == stdin {
-		c = hint.SnapshotX("restore").Shell(stdin)
-	}
-
+	c := o.restoreCommand()
 	o.flags.Visit(func(f *pflag.Flag) {
 		list, isList := f.Value.(pflag.SliceValue)
 		switch {

@@ -12,7 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// TestRestoreNextToRunningMembers restores one broken member of three without --initial-cluster, and runs the commands of
+// TestRestoreNextToRunningMembers restores one broken member of three as a cluster of its own, and runs the commands of
 // the refusal.
 func TestRestoreNextToRunningMembers(t *testing.T) {
 	t.Parallel()
@@ -32,11 +32,19 @@ func TestRestoreNextToRunningMembers(t *testing.T) {
 
 	broken := c.Members[2]
 	broken.Kill(t)
+	atOldURL := broken.Name + "=" + broken.PeerURL
 	for _, args := range [][]string{
 		{file, "--data-dir", target, "--dry-run"},
 		{file, "--data-dir", target, "--compact"},
 		{file, "--data-dir", target, "--name", broken.Name, "--initial-advertise-peer-urls", broken.PeerURL},
 		{file, "--all-members", "--output-dir", target},
+		{file, "--data-dir", target, "--name", broken.Name, "--initial-cluster", atOldURL},
+		{file, "--data-dir", target, "--name", broken.Name, "--initial-cluster", atOldURL, "--dry-run"},
+		{file, "--data-dir", target, "--name", broken.Name, "--initial-cluster", atOldURL, "--initial-cluster-token", "t", "--bump-revision=0"},
+		{file, "--data-dir", target, "--name", broken.Name, "--initial-cluster", atOldURL + ",a=http://127.0.0.1:1,b=http://127.0.0.1:2"},
+		{file, "--data-dir", target, "--initial-cluster", "default=" + strings.Replace(broken.PeerURL, "http://127.0.0.1", "https://localhost", 1)},
+		{file, "--all-members", "--output-dir", target, "--initial-cluster", atOldURL},
+		{"-", "--data-dir", target, "--name", broken.Name, "--initial-cluster", atOldURL},
 		{packed, "--data-dir", target},
 		{"-", "--data-dir", target},
 	} {
@@ -44,7 +52,10 @@ func TestRestoreNextToRunningMembers(t *testing.T) {
 		hasFiles(t, dir, "s.db", "s.db.zst")
 	}
 
-	got = run(t, "restore", file, "--data-dir", target, "--reset-auth")
+	// One member of the whole cluster has no quorum alone, so it may be prepared while the old members run.
+	restored(t, file, "--data-dir", filepath.Join(t.TempDir(), "m"), "--name", broken.Name, "--initial-cluster", c.InitialCluster(), "--initial-cluster-token", "t")
+
+	got = run(t, "restore", file, "--data-dir", target, "--reset-auth", "--name", broken.Name, "--initial-cluster", atOldURL, "--initial-advertise-peer-urls", broken.PeerURL)
 	commands := regexp.MustCompile(`(?m)^  etcdctl.*`).FindAllString(got.err, -1)
 	if len(commands) != 4 || strings.Count(got.err, " --reset-auth") != 2 {
 		t.Fatalf("%+v", got)
@@ -70,4 +81,5 @@ func TestRestoreNextToRunningMembers(t *testing.T) {
 	c.Kill(t)
 	kit.Must(t, os.RemoveAll(target))
 	succeeded(t, run(t, "restore", file, "--data-dir", target))
+	restored(t, file, "--data-dir", filepath.Join(t.TempDir(), "m"), "--name", broken.Name, "--initial-cluster", atOldURL)
 }

@@ -46,6 +46,7 @@ func TestEverythingIsSyncedBeforeItIsPublished(t *testing.T) {
 			}
 			log := filepath.Join(t.TempDir(), "trace")
 			args := []string{
+				"-E", "XDG_STATE_HOME=" + os.DevNull, // only trace the data directories, and no record of them
 				"-f", "-y", "-s", "0", "-o", log, "-e",
 				"trace=fsync,fdatasync,rename,renameat,renameat2,openat,mkdirat,mkdir,write,pwrite64,ftruncate,ioctl,copy_file_range",
 				theCommand(t), "restore", file,

@@ -186,7 +186,7 @@ func (s site) run(t *testing.T, c call, bin string) outcome {
 	var stderr strings.Builder
 	cmd := exec.CommandContext(ctx, "bash", "-c", prelude+c.script)
 	cmd.Dir = t.TempDir()
-	cmd.Env = append(slices.Clone(s.env), "PATH="+bin+":"+os.Getenv("PATH"), "CLUSTER="+cluster.InitialCluster())
+	cmd.Env = append(slices.Clone(s.env), "PATH="+bin+":"+os.Getenv("PATH"), "CLUSTER="+cluster.InitialCluster(), "XDG_STATE_HOME="+t.TempDir())
 	cmd.Stderr = &stderr
 
 	out, err := cmd.Output()

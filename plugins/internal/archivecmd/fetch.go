@@ -72,6 +72,7 @@ type Fetcher struct {
 	names []string                 // pairs: the path of a file, and its name for the user
 	pasts map[string]*archive.Past // by path
 	urls  map[string]string        // URLs of the archives, by path
+	pins  map[string]Pin           // by path
 	tars  map[string][]byte        // the input of Unpack, by directory
 
 	opened map[*archive.Archive]string // URLs of the archives that were opened for reading
@@ -400,9 +401,10 @@ func (f *Fetcher) recall(ctx context.Context, access *Access, url, text string, 
 	f.notePlainCache(a)
 
 	exact := exactURL(url, past, moment)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.pins[path] = Pin{URL: exact, Moving: isMoving(text)}
 	if output.Quote(exact) == exact { // otherwise the name would not work in every command and document
-		f.mu.Lock()
-		defer f.mu.Unlock()
 		f.names = append(f.names, path, exact)
 	}
 	return path, nil
@@ -431,6 +433,7 @@ func (f *Fetcher) makeDir() (err error) {
 	}
 	f.pasts = map[string]*archive.Past{}
 	f.urls = map[string]string{}
+	f.pins = map[string]Pin{}
 	return nil
 }
 
