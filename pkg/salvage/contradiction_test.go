@@ -13,6 +13,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 )
 
@@ -178,5 +180,32 @@ func TestDroppedAlarmsAreNoted(t *testing.T) {
 	cfg.KeepAlarms = true
 	if kept, _ := salvaged(t, cfg); len(kept.Notes) != 0 {
 		t.Errorf("%q", kept.Notes)
+	}
+}
+
+// TestOwnCorruptAlarmIsKept checks that a salvage does not hide the alarm from a restore.
+func TestOwnCorruptAlarmIsKept(t *testing.T) {
+	t.Parallel()
+	dir := func(member, accused uint64) string {
+		alarm := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: accused, Alarm: pb.AlarmType_CORRUPT}
+		return three(member, request(2, 4, &pb.InternalRaftRequest{Alarm: alarm}), state(2, 4)).make(t)
+	}
+	for name, c := range map[string]struct {
+		dir  string
+		kept bool
+	}{
+		"the accused member":   {dir(1, 1), true},
+		"etcd names no member": {dir(1, 0), true},
+		"another member":       {dir(2, 1), false},
+	} {
+		_, path := salvaged(t, Config{Sources: sources(c.dir), Tail: TailInclude})
+		f, err := snapshot.OpenContext(t.Context(), path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		if state, err := soundness.OfFile(t.Context(), f); err != nil || state.Corrupt() != c.kept {
+			t.Errorf("%s: %+v, %v", name, state, err)
+		}
 	}
 }

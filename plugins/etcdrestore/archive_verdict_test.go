@@ -23,7 +23,7 @@ func TestArchiveStatusOfDamage(t *testing.T) {
 	}{
 		"the record of a test":        {"drills/*", 0, "no restore test is recorded"},
 		"a segment of an earlier day": {"2*/*2-2*/0*", 0, "a restore test passed"},
-		"a segment of the last day":   {"2*/*4-2*/0*", 4, "the newest state cannot be restored"},
+		"a segment of the last day":   {"2*/*4-2*/0*", 5, "the newest state cannot be restored"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -82,7 +82,7 @@ func TestDiff(t *testing.T) {
 		if got := names("-o", "name", "pv,cm", "-n", "elsewhere"); got != "- persistentvolumes/pv\n" { // as in ls
 			t.Errorf("what has no namespace\n%s", got)
 		}
-		if got := run(t, "diff", before, after, "-o", "name", "-n", "elsewhere"); got.out != "" || got.err != "not compared: namespace elsewhere, which neither side has\n" {
+		if got := run(t, "diff", before, after, "-o", "name", "-n", "elsewhere"); got.out != "" || got.code != 2 {
 			t.Errorf("of a namespace that is not there: %+v", got)
 		}
 		if got := run(t, "diff", before, before); got.code != 0 || !strings.Contains(got.out, "No difference.") {

@@ -30,6 +30,7 @@ func TestValuesNeedTheHash(t *testing.T) {
 		for _, args := range [][]string{
 			{"get", path, "leases/cp1", "-n", "kube-node-lease"},
 			{"undo", path, "leases/cp1", "-n", "kube-node-lease", "--server", empty(t)},
+			{"diff", path, path},
 			{"check-encryption", path, "--encryption-provider-config", config},
 		} {
 			if got := run(t, args...); got.code != damaged {

@@ -56,7 +56,7 @@ func TestLostAuthenticationIsRefused(t *testing.T) {
 		})
 	}
 
-	if got := runWith(t.Context(), nil, "status", c.Dir); got.code != 0 {
-		t.Errorf("status restores nothing: %+v", got)
+	if got := runWith(t.Context(), nil, "status", c.Dir); got.code != 6 {
+		t.Errorf("status disagrees with restore: %+v", got)
 	}
 }

@@ -64,7 +64,7 @@ func TestCorruptAlarm(t *testing.T) {
 		}
 
 		restored := etcdtest.New(t, etcdtest.Config{Version: v})
-		p := restoreOne(t, restored, file, "--skip-hash-check")
+		p := restoreOne(t, restored, file, "--skip-hash-check", "--allow-corrupt")
 		restored.Start(t)
 		requireAlarm(t, restored, pb.AlarmType_NONE)
 		requireContent(t, restored, s, 0)

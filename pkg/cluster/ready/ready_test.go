@@ -25,6 +25,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
@@ -253,6 +255,18 @@ func TestLossAndExitCode(t *testing.T) {
 		f.Request.Accepted = strings.Fields(accepted)
 		if err := Judge(f).Err(); !errors.Is(err, want) {
 			t.Errorf("with --accept %q: %v, want %v", accepted, err, want)
+		}
+	}
+}
+
+// TestErrOfRestore checks that a backup that a restore would refuse is not ready, with the error of that restore.
+func TestErrOfRestore(t *testing.T) {
+	t.Parallel()
+	for _, refusal := range []error{soundness.ErrAlarm, archive.ErrAmbiguous, archive.ErrGap, snapshot.ErrCorrupt} {
+		f := prepared(t, 3, nil)
+		f.Backup.Err = refusal
+		if err := Judge(f).Err(); !errors.Is(err, refusal) || errors.Is(err, ErrNo) {
+			t.Errorf("%v: %v", refusal, err)
 		}
 	}
 }

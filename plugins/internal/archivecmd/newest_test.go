@@ -2,7 +2,6 @@ package archivecmd
 
 import (
 	"io"
-	"os"
 	"testing"
 	"time"
 
@@ -13,9 +12,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-// TestNewest checks that Newest returns the newest state for an earlier moment, and does nothing for other
+// TestVisitLatest checks that VisitLatest visits the newest state for an earlier moment, and does nothing for other
 // files.
-func TestNewest(t *testing.T) {
+func TestVisitLatest(t *testing.T) {
 	t.Parallel()
 	c := archivetest.New(t, archive.Key{}, time.Now().Add(-time.Hour))
 	moment := c.Put("a", []byte("1"))
@@ -32,22 +31,17 @@ func TestNewest(t *testing.T) {
 		path, err := a.File(t.Context(), c.Dir+"@"+at.String())
 		kit.Must(t, err)
 		var got int64
-		used := ""
-		kit.Must(t, a.Newest(t.Context(), path, func(file string) error {
-			f, err := snapshot.OpenContext(t.Context(), file)
-			kit.Must(t, err)
-			defer f.Close()
+		lost, err := a.VisitLatest(t.Context(), path, func(f *snapshot.File) error {
 			view, err := f.Keyspace()
 			kit.Must(t, err)
-			got, used = view.Revision(), file
+			got = view.Revision()
 			return nil
-		}))
+		})
+		kit.Must(t, lost, err)
 		if got != want {
 			t.Errorf("%v: the newest revision is %d, want %d", at, got, want)
 		}
-		if _, err := os.Stat(used); err == nil {
-			t.Errorf("%s was not removed", used)
-		}
 	}
-	kit.Must(t, a.Newest(t.Context(), "snapshot.db", func(string) error { t.Error("called for a file that is not a moment"); return nil }))
+	lost, err := a.VisitLatest(t.Context(), "snapshot.db", func(*snapshot.File) error { t.Error("called for a file that is not a moment"); return nil })
+	kit.Must(t, lost, err)
 }

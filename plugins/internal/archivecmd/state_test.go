@@ -1,7 +1,6 @@
 package archivecmd
 
 import (
-	"errors"
 	"strings"
 	"testing"
 
@@ -20,15 +19,5 @@ func TestWarnOfUsers(t *testing.T) {
 		if got := out.String(); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("%+v: %q", users, got)
 		}
-	}
-}
-
-func TestRivalTimelineIsRefused(t *testing.T) {
-	past := &archive.Past{Newer: "OTHER", Rival: true}
-	if err := Check(&archive.Archive{}, "/archive", past, archive.Moment{}); !errors.Is(err, archive.ErrAmbiguous) {
-		t.Errorf("the newest state: %v", err)
-	}
-	if err := Check(&archive.Archive{Sure: true}, "/archive", past, archive.Moment{}); err != nil {
-		t.Errorf("@now: %v", err)
 	}
 }

@@ -10,10 +10,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
 	"go.etcd.io/bbolt"
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -35,6 +37,9 @@ type Cluster struct {
 	Now     time.Time // time of the next changes; the test sets it
 
 	Released bool // a base does not name the one before it, as in archives of the first releases
+
+	Member  uint64   // ID of the member from which the next bases are; 0: not recorded
+	Corrupt []uint64 // IDs of the members that have the alarm CORRUPT in the next bases
 
 	t         testing.TB
 	revision  int64
@@ -160,6 +165,9 @@ func (c *Cluster) Base() {
 	hash, err := s.HashKV(c.t.Context(), 0, nil)
 	kit.Must(c.t, err)
 	b := archive.Base{Line: c.line, Continues: c.origin, Proven: c.trail != nil, Follows: c.last, Taken: c.Now, Compacted: c.compacted, HashKV: hash.Hash}
+	if c.Member != 0 {
+		b.Member = strconv.FormatUint(c.Member, 16)
+	}
 	kit.Must(c.t, c.Archive.Key.Trace(c.t.Context(), s, &b, c.trail))
 	b.Name = archive.NewBase(b.At.Revision, c.Now)
 	file, err := os.Open(path)
@@ -221,6 +229,9 @@ func (c *Cluster) write(path string) {
 				return err
 			}
 		}
+		if err := c.writeAlarms(tx); err != nil {
+			return err
+		}
 		if c.compacted == 1 {
 			return nil
 		}
@@ -228,6 +239,20 @@ func (c *Cluster) write(path string) {
 		return errors.Join(meta.Put([]byte(schema.ScheduledCompactKey), mark), meta.Put([]byte(schema.FinishedCompactKey), mark))
 	})
 	kit.Must(c.t, errors.Join(err, db.Close()))
+}
+
+func (c *Cluster) writeAlarms(tx *bbolt.Tx) error {
+	for _, id := range c.Corrupt {
+		alarms, err := tx.CreateBucketIfNotExists([]byte(schema.AlarmBucket))
+		if err != nil {
+			return err
+		}
+		key, err := proto.Marshal(&etcdserverpb.AlarmMember{MemberID: id, Alarm: etcdserverpb.AlarmType_CORRUPT})
+		if err := errors.Join(err, alarms.Put(key, nil)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Object returns the value that an API server stores in etcd for an object in YAML or JSON.
