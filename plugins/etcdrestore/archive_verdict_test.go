@@ -54,7 +54,7 @@ func TestArchiveStatusOfDamage(t *testing.T) {
 // TestArchiveStatusWithoutSnapshot checks the exit code if no state at all can be restored.
 func TestArchiveStatusWithoutSnapshot(t *testing.T) {
 	t.Parallel()
-	for _, pattern := range []string{"2*/*/snapshot", "2*/*/base", "2*", "*"} {
+	for pattern, code := range map[string]int{"2*/*/snapshot": 5, "2*/*/base": 4, "2*": 4, "*": 4} {
 		c := archivetest.New(t, archive.Key{}, time.Now().Add(-time.Hour))
 		c.Put("key", []byte("first"))
 		c.Base()
@@ -64,7 +64,7 @@ func TestArchiveStatusWithoutSnapshot(t *testing.T) {
 			kit.Must(t, os.RemoveAll(path))
 		}
 
-		if got := run(t, "archive", "status", c.Dir); got.code != 4 {
+		if got := run(t, "archive", "status", c.Dir); got.code != code {
 			t.Errorf("%s: %+v", pattern, got)
 		}
 	}

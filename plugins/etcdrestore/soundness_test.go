@@ -37,6 +37,7 @@ func TestRefusedStatesCanBeRead(t *testing.T) {
 			c.Base()
 			c.Now = c.Now.Add(time.Minute)
 			c.Put("later", nil)
+			c.Put("last", nil)
 			then(c)
 
 			got := run(t, "archive", "status", c.Dir)
