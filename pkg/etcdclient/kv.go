@@ -22,6 +22,9 @@ import (
 // ErrTooLarge is returned for a request that exceeds etcd's --max-request-bytes.
 var ErrTooLarge = errors.New("the request is too large")
 
+// ErrNoSpace is returned for a write that etcd refuses because its database has reached the quota.
+var ErrNoSpace = errors.New("the database is full")
+
 // errTooManyOperations is returned for a transaction that exceeds etcd's --max-txn-ops.
 var errTooManyOperations = errors.New("the transaction has too many operations")
 
@@ -97,13 +100,18 @@ func (k *KV) txn(ctx context.Context, request *pb.TxnRequest, answerLimit int) (
 			return answer, k.checkCluster(answer.GetHeader().GetClusterId())
 		}
 
-		temporary := disconnected(err) || messageOf(err) == rpctypes.ErrTooManyRequests.Error()
 		exhausted := attempt >= len(k.members) && time.Since(began) > outageTimeout
-		if !temporary || exhausted || !task.Wait(ctx, retryPause) {
+		if !temporary(err) || exhausted || !task.Wait(ctx, retryPause) {
 			return nil, m.explainTxn(ctx, err)
 		}
 		k.members = append(k.members[1:], m)
 	}
+}
+
+// temporary reports whether a request may succeed if it is repeated. A member drops proposals while the leader changes.
+func temporary(err error) bool {
+	why := messageOf(err)
+	return disconnected(err) || why == rpctypes.ErrTooManyRequests.Error() || why == "raft proposal dropped"
 }
 
 // checkCluster returns an error if an answer is from another cluster than the first one.
@@ -128,7 +136,8 @@ func (m *member) explainTxn(ctx context.Context, err error) error {
 	case why == rpctypes.ErrFutureRev.Error():
 		return fmt.Errorf("%.0w%w", keyspace.ErrFuture, explained)
 	case why == rpctypes.ErrNoSpace.Error():
-		return hint.New(explained, "a compaction frees space, but also removes the deleted keys from etcd's history, so save a snapshot first. See: %s", hint.Help("nospace"))
+		return hint.New(fmt.Errorf("%.0w%w", ErrNoSpace, explained),
+			"a compaction frees space, but also removes the deleted keys from etcd's history, so save a snapshot first. See: %s", hint.Help("nospace"))
 	case why == rpctypes.ErrPermissionDenied.Error():
 		return m.cfg.advise(explained, "select fewer keys, or log in as a user with the permission readwrite for all of them", "--user root:PASSWORD")
 	}

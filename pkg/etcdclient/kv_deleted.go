@@ -16,7 +16,7 @@ var ErrNoProgress = errors.New("cannot confirm that a watch has read the whole h
 
 const (
 	progressInterval = 100 * time.Millisecond // a member sends earlier events at the same interval
-	historyTimeout   = 10 * time.Minute       // etcd's grpc-proxy never reports the progress
+	historyTimeout   = 10 * time.Minute       // for a server that never reports the progress
 )
 
 // History contains the deletions that etcd has not compacted.
@@ -29,6 +29,13 @@ type History struct {
 func (k *KV) Deleted(ctx context.Context, s Span) (h History, err error) {
 	if status := k.client.status(ctx, k.members[0]); reportsProgressEarly(status.Version) {
 		return h, fmt.Errorf("%s: etcd %s %w", k.Endpoint(), status.Version, ErrNoProgress)
+	}
+	proxied, err := k.Proxied(ctx, s.From)
+	if err != nil {
+		return h, err
+	}
+	if proxied {
+		return h, fmt.Errorf("%s is a proxy, and %w", k.Endpoint(), ErrNoProgress)
 	}
 
 	for {

@@ -3,6 +3,7 @@ package etcdclient
 import (
 	"context"
 	"errors"
+	"iter"
 	"math"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -87,25 +88,39 @@ func (k *KV) readSome(ctx context.Context, lookups []Lookup) (*pb.TxnResponse, e
 	}
 }
 
-// List returns the keys of a span at a revision, in order.
-func (k *KV) List(ctx context.Context, s Span, revision int64) (keys []string, err error) {
+// List returns the keys of a span at a revision, in order and without their values; 0: the current revision of each request.
+func (k *KV) List(ctx context.Context, s Span, revision int64) iter.Seq2[*mvccpb.KeyValue, error] {
 	const page = 1000 // before 3.7, a member loads their values, too
-	for {
-		r := &pb.RangeRequest{Key: []byte(s.From), RangeEnd: []byte(s.End), Revision: revision, KeysOnly: true, Limit: page}
-		answer, err := k.txn(ctx, &pb.TxnRequest{Success: []*pb.RequestOp{rangeOp(r)}}, math.MaxInt32)
-		if err != nil {
-			return nil, err
-		}
+	return func(yield func(*mvccpb.KeyValue, error) bool) {
+		for from := s.From; ; {
+			r := &pb.RangeRequest{Key: []byte(from), RangeEnd: []byte(s.End), Revision: revision, KeysOnly: true, Limit: page}
+			answer, err := k.txn(ctx, &pb.TxnRequest{Success: []*pb.RequestOp{rangeOp(r)}}, math.MaxInt32)
+			if err != nil {
+				yield(nil, err)
+				return
+			}
 
-		found := answer.Responses[0].GetResponseRange()
-		for _, kv := range found.GetKvs() {
-			keys = append(keys, string(kv.Key))
+			found := answer.Responses[0].GetResponseRange()
+			for _, kv := range found.GetKvs() {
+				if !yield(kv, nil) {
+					return
+				}
+				from = string(kv.Key) + "\x00"
+			}
+			if !found.GetMore() {
+				return
+			}
 		}
-		if !found.GetMore() {
-			return keys, nil
-		}
-		s.From = keys[len(keys)-1] + "\x00"
 	}
+}
+
+// ModRevision is a [ModReader].
+func (k *KV) ModRevision(ctx context.Context, key []byte, at int64) (mod int64, err error) {
+	err = k.Read(ctx, []Lookup{{string(key), at}}, func(_ int, found *mvccpb.KeyValue) error {
+		mod = found.GetModRevision()
+		return nil
+	})
+	return mod, err
 }
 
 // Revision returns the current revision of the cluster. It reads a key for that, so that it also checks the quorum and
@@ -114,13 +129,4 @@ func (k *KV) Revision(ctx context.Context, key string) (int64, error) {
 	request := &pb.TxnRequest{Success: []*pb.RequestOp{rangeOp(&pb.RangeRequest{Key: []byte(key), CountOnly: true})}}
 	answer, err := k.txn(ctx, request, answerBytes)
 	return answer.GetHeader().GetRevision(), err
-}
-
-// HasLease reports whether a lease exists and has not expired.
-func (k *KV) HasLease(ctx context.Context, id int64) (bool, error) {
-	m := k.members[0]
-	short, cancel := k.client.short(ctx)
-	defer cancel()
-	answer, err := pb.NewLeaseClient(m.client.ActiveConnection()).LeaseTimeToLive(short, &pb.LeaseTimeToLiveRequest{ID: id})
-	return answer.GetTTL() > 0, m.explain(ctx, err)
 }

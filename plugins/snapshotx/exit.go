@@ -6,6 +6,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/backup/drill"
 	"github.com/etcd-restore/etcd-restore/pkg/backup/keyundo"
 	"github.com/etcd-restore/etcd-restore/pkg/backup/undosource"
+	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/restore/identity"
@@ -27,9 +28,12 @@ func exitTable() exitcode.Table {
 		{Is: identity.ErrMoving, Code: exitcode.Refused},
 		{Is: identity.ErrRepeated, Code: exitcode.Refused},
 		{Is: identity.ErrSecondCluster, Code: exitcode.Refused},
-		{Is: errSeveralDeletions, Code: exitcode.Refused},
-		{Is: errArchiveBehind, Code: exitcode.Refused},
+		{Is: keyundo.ErrSeveral, Code: exitcode.Refused},
+		{Is: keyundo.ErrBehind, Code: exitcode.Refused},
 		{Is: keyundo.ErrKubernetes, Code: exitcode.Refused},
 		{Is: undosource.ErrUnknownCluster, Code: exitcode.Refused},
+		{Is: undosource.ErrOtherCluster, Code: exitcode.Refused},
+		{Is: etcdclient.ErrNotServed, Code: exitcode.Refused},
+		{Is: etcdclient.ErrUntestedProxy, Code: exitcode.Refused},
 	}, exitcode.Common(), archivecmd.Codes())
 }

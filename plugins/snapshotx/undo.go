@@ -30,14 +30,18 @@ func NewCmdUndo(streams Streams, opts *Options, conn *Connection) *cobra.Command
 		Long: `undo writes keys to the running cluster. It does not restore etcd itself, and
 deletes nothing. Without --yes, it only shows the plan. It prints no values.
 
-A snapshot gives its newest state, and URL@MOMENT a point in time of an archive.
-"live" is etcd's own history, and works without a backup until etcd compacts it.
-With live, or an archive without @MOMENT, undo uses the state before the only
-deletion of the selected keys. If there are several, it lists them.
+undo searches all of its source, and etcd's history after it, for deletions of
+the selected keys. "live" is only etcd's history, and works without a backup
+until etcd compacts it. With live or an archive, undo restores the only
+deletion, and each key gets its last value. A snapshot gives its newest state,
+if that has the last values of all missing keys. Otherwise undo writes nothing,
+and prints a command for each choice. --revision and URL@MOMENT select a whole
+state without a search, even if its keys had newer values later.
 
 undo creates missing keys. With --force, it also replaces other values, unless
-they have changed since the plan. Keys with a lease may be locks, and are only
-restored without --prefix. Kubernetes' keys are refused. In KEY, \xNN is a byte.
+they have changed since the plan. Keys with a lease may be locks. They are only
+restored without --prefix, and always expire. Kubernetes' keys are refused. In
+KEY, \xNN is a byte.
 
 Exit code 0 means that the selected keys are as they were, except for those
 shown. It is 4 if a key could not be restored. With --yes, it is also 4 if
@@ -76,6 +80,7 @@ type UndoOptions struct {
 	keyundo.Selection
 	Source       string
 	Revision     int64 // 0: the source determines the state
+	DeletedUntil int64 // 0: the whole state is restored
 	Overwrite    keyundo.Options
 	OtherCluster bool // write the keys of a cluster that is not known to be this one
 	Yes          bool
@@ -89,9 +94,10 @@ type UndoOptions struct {
 func (o *UndoOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&o.Prefix, "prefix", false, "select all keys that begin with KEY")
 	fs.Int64Var(&o.Revision, "revision", 0, "use the state at revision `N`, if that is still in the history")
+	fs.Int64Var(&o.DeletedUntil, "deleted-until", 0, "with --revision or URL@MOMENT, only restore the keys that were deleted up to revision `N`, with their last values")
 	fs.BoolVar(&o.Overwrite.Force, "force", false, "replace existing keys that differ")
 	fs.Int64Var(&o.Overwrite.PlannedAt, "planned-at", 0, "with --force, keep values that were written after revision `N`; the plan prints it")
-	fs.BoolVar(&o.OtherCluster, "allow-other-cluster", false, "copy the keys even if the source has no member of this cluster")
+	fs.BoolVar(&o.OtherCluster, "allow-other-cluster", false, "copy the keys even if the source may be from another cluster")
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "restore the keys instead of only showing them")
 }
 
@@ -124,8 +130,12 @@ func (o *UndoOptions) parseArgs(args []string) error {
 func (o *UndoOptions) Validate() error {
 	_, moment, isArchive := o.Archives.Named(o.Source)
 	switch {
-	case o.Revision < 0 || o.Overwrite.PlannedAt < 0:
-		return errors.New("--revision and --planned-at must not be negative")
+	case o.Revision < 0 || o.DeletedUntil < 0 || o.Overwrite.PlannedAt < 0:
+		return errors.New("--revision, --deleted-until and --planned-at must not be negative")
+	case o.DeletedUntil > 0 && o.Revision == 0 && (!isArchive || moment == ""):
+		return errors.New("--deleted-until needs the state before the deletion: --revision, or URL@MOMENT")
+	case o.DeletedUntil > 0 && o.DeletedUntil <= o.Revision:
+		return errors.New("--deleted-until must be above --revision")
 	case o.Overwrite.PlannedAt > 0 && !o.Overwrite.Force:
 		return errors.New("--planned-at needs --force")
 	case isArchive && moment != "" && o.Revision > 0:
@@ -194,12 +204,20 @@ func (o *UndoOptions) undo(ctx context.Context) error {
 
 // command returns the user's command without --yes, for a source and one of its revisions; 0: none.
 func (o *UndoOptions) command(source string, revision int64) hint.Command {
+	return o.commandUntil(source, revision, 0)
+}
+
+// commandUntil is like command, for the keys that were deleted up to the revision until; 0: for the whole state.
+func (o *UndoOptions) commandUntil(source string, revision, until int64) hint.Command {
 	if source != stdin {
 		source = hint.Path(source)
 	}
 	c := hint.SnapshotX("undo").Shell(source).Shell(notation.KeyArgument(o.Key)).When(o.Prefix, "prefix")
 	if revision > 0 {
 		c = c.Flag("revision", strconv.FormatInt(revision, 10))
+	}
+	if until > 0 {
+		c = c.Flag("deleted-until", strconv.FormatInt(until, 10))
 	}
 	return c.When(o.Overwrite.Force, "force").When(o.OtherCluster, "allow-other-cluster").Via(o.typedFlags)
 }

@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
@@ -134,7 +135,7 @@ func TestUndoOfUnarchivedKeys(t *testing.T) {
 	e.undo(0, "Keys with a lease are not counted", "live", "/app/", "--prefix")
 }
 
-// TestUndoInOldArchive checks the period that undo searches, and the pause that separates two loops.
+// TestUndoInOldArchive checks that undo searches all days, and the pause that separates two loops.
 func TestUndoInOldArchive(t *testing.T) {
 	t.Parallel()
 	e := startPlain(t, etcdtest.Config{})
@@ -168,6 +169,9 @@ func TestUndoInOldArchive(t *testing.T) {
 	c.Cut()
 
 	e.undo(0, "10 keys with the prefix /old/", c.Dir, "/old/", "--prefix", "--allow-other-cluster")
-	e.undo(0, "9 keys with the prefix /both/", c.Dir, "/both/", "--prefix", "--allow-other-cluster")
+	commands := e.refused(reason.SeveralDeletions, c.Dir, "/both/", "--prefix", "--allow-other-cluster")
+	e.paste(0, "9 keys to restore", commands[1])
+	e.paste(0, "1 key restored", commands[0]+" --yes")
+	e.has("/both/", map[string]string{"/both/0": "secret"})
 	e.undo(6, "has 2 deletions", c.Dir, "/slow/", "--prefix", "--allow-other-cluster")
 }

@@ -152,6 +152,7 @@ func (e *plainEtcd) through(hook txnHook) *plainEtcd {
 	pb.RegisterKVServer(server, proxy)
 	pb.RegisterMaintenanceServer(server, proxy)
 	pb.RegisterClusterServer(server, proxy)
+	pb.RegisterWatchServer(server, proxy)
 	go func() { _ = server.Serve(l) }() // it ends with the test
 	e.t.Cleanup(server.Stop)
 
@@ -164,6 +165,7 @@ type txnProxy struct {
 	pb.UnimplementedKVServer
 	pb.UnimplementedMaintenanceServer
 	pb.UnimplementedClusterServer
+	pb.UnimplementedWatchServer
 	etcd *grpc.ClientConn
 	hook txnHook
 }
@@ -178,6 +180,27 @@ func (p *txnProxy) Status(ctx context.Context, r *pb.StatusRequest) (*pb.StatusR
 
 func (p *txnProxy) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.MemberListResponse, error) {
 	return pb.NewClusterClient(p.etcd).MemberList(ctx, r)
+}
+
+func (p *txnProxy) Watch(down pb.Watch_WatchServer) error {
+	up, err := pb.NewWatchClient(p.etcd).Watch(down.Context())
+	if err != nil {
+		return err
+	}
+	go func() { _ = relay(down.Recv, up.Send) }() // it ends with the watch
+	return relay(up.Recv, down.Send)
+}
+
+func relay[T any](receive func() (T, error), send func(T) error) error {
+	for {
+		message, err := receive()
+		if err == nil {
+			err = send(message)
+		}
+		if err != nil {
+			return err
+		}
+	}
 }
 
 func (*txnProxy) Snapshot(*pb.SnapshotRequest, pb.Maintenance_SnapshotServer) error {

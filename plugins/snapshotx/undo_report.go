@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/backup/keyundo"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/undosource"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
+	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -34,6 +36,7 @@ type undoReport struct {
 	Replace  int `json:"replace"`  // number of keys whose value --force replaces
 	Differs  int `json:"differs"`  // number of keys that keep another value
 	Leased   int `json:"leased"`   // number of keys that are not written because of a lease
+	Spared   int `json:"spared"`   // number of missing keys that are not written because another deletion has removed them
 	Same     int `json:"same"`     // number of keys that have their value already
 	Restored int `json:"restored"` // number of keys that were written and read back
 
@@ -58,22 +61,23 @@ type deletionJSON struct {
 type undoKeyJSON struct {
 	Key    string `json:"key"`              // as the argument KEY takes it, with \xNN for invisible bytes
 	Size   int    `json:"size"`             // bytes of the value
-	Action string `json:"action"`           // create, replace, differs or leased
+	Action string `json:"action"`           // create, replace, differs, leased or spared
 	Result string `json:"result,omitempty"` // restored, changed (by another client), too-large or unverified; absent if it was not written
 }
 
 func newUndoReport(o *UndoOptions, endpoint string, from undoState, plan *keyundo.Plan) *undoReport {
 	r := &undoReport{
-		Source: o.Source, Revision: from.Revision, Endpoint: endpoint, DryRun: !o.Yes, Keys: []undoKeyJSON{},
+		Source: o.Source, Revision: from.At.Revision, Endpoint: endpoint, DryRun: !o.Yes, Keys: []undoKeyJSON{},
 		options: o, from: from, plan: plan,
 	}
 	r.Command = r.carryOut().For(hints(&o.Archives))
-	if d, found := r.deletion(); found {
+	if d := r.from.Deletion; d != nil {
 		r.Deletion = &deletionJSON{d.Last, notation.TimeField(d.NotBefore), notation.TimeField(d.NotAfter), d.Keys, d.Bytes, d.Truncated}
 	}
 
 	counts := map[keyundo.Action]*int{
-		keyundo.Create: &r.Create, keyundo.Replace: &r.Replace, keyundo.Differs: &r.Differs, keyundo.Leased: &r.Leased, keyundo.Same: &r.Same,
+		keyundo.Create: &r.Create, keyundo.Replace: &r.Replace, keyundo.Differs: &r.Differs, keyundo.Leased: &r.Leased,
+		keyundo.Spared: &r.Spared, keyundo.Same: &r.Same,
 	}
 	for _, i := range plan.Items {
 		*counts[i.Action]++
@@ -97,13 +101,6 @@ func (r *undoReport) carryOut() hint.Command {
 	return c.Switch("yes")
 }
 
-func (r *undoReport) deletion() (d keyundo.Deletion, found bool) {
-	if h := r.from.history; h != nil && len(h.Deletions) > 0 {
-		return h.Deletions[0], true
-	}
-	return d, false
-}
-
 // count returns the number of keys with a result.
 func (r *undoReport) count(result keyundo.Result) (n int) {
 	for _, i := range r.plan.Items {
@@ -119,10 +116,9 @@ func (r *undoReport) failure(err error) error {
 	undone := fmt.Errorf("%w: %d of %d", errUndone, r.Restored, r.Create+r.Replace)
 	switch {
 	case err != nil && r.Restored+r.count(keyundo.Unverified) == 0:
-		return err
+		return r.afterCompaction(err)
 	case err != nil:
-		return output.WithHint(fmt.Errorf("%w are confirmed: %w", undone, err), "%s%s", withLineEnd(hint.AdviceOf(err)),
-			hint.Advise("to restore the remaining keys: %s", r.carryOut()))
+		return r.afterCompaction(withMoreHint(fmt.Errorf("%w are confirmed: %w", undone, err), "to restore the remaining keys: %s", r.carryOut()))
 	case r.count(keyundo.TooLarge) > 0:
 		return output.WithHint(undone, "the condition that protects a key makes its request larger than the original one. "+
 			"Raise etcd's --max-request-bytes, then restore the remaining keys: %s", r.carryOut())
@@ -135,11 +131,21 @@ func (r *undoReport) failure(err error) error {
 	return nil
 }
 
-func withLineEnd(a hint.Advice) hint.Advice {
-	if a.String() == "" {
-		return a
+// afterCompaction adds the command for a snapshot to the hint of a full database, because its repair removes etcd's history.
+func (r *undoReport) afterCompaction(err error) error {
+	if !errors.Is(err, etcdclient.ErrNoSpace) || !undosource.IsLive(r.Source) {
+		return err
 	}
-	return hint.Advise("%s\n", a)
+	return withMoreHint(err, "after the compaction, use that snapshot: %s", r.options.commandUntil("SNAPSHOT", r.Revision, r.from.Until))
+}
+
+// withMoreHint adds a line to the hint of err.
+func withMoreHint(err error, format string, args ...any) error {
+	more := hint.Advise(format, args...)
+	if hint.Of(err) == "" {
+		return output.WithHint(err, "%s", more)
+	}
+	return output.WithHint(err, "%s\n%s", hint.AdviceOf(err), more)
 }
 
 // Print writes the report in the given format.
@@ -176,9 +182,9 @@ func (r *undoReport) Print(w io.Writer, format output.Format) error {
 
 func (r *undoReport) fields() []output.Field {
 	fields := []output.Field{{Name: "Revision", Column: "revision", Value: r.Revision}}
-	if d, found := r.deletion(); found {
+	if d := r.from.Deletion; d != nil {
 		fields = append(fields,
-			output.Field{Name: "Deleted", Column: "deleted", Value: timeWords(d)},
+			output.Field{Name: "Deleted", Column: "deleted", Value: timeWords(*d)},
 			output.Field{Name: "Deleted keys", Column: "deleted keys", Value: d.Keys},
 			output.Field{Name: "Deleted size", Column: "deleted size", Value: d.Bytes, Text: output.Size(d.Bytes)},
 			output.Field{Name: "Truncated", Column: "truncated", Value: d.Truncated})
@@ -189,6 +195,7 @@ func (r *undoReport) fields() []output.Field {
 		output.Field{Name: "Replace", Column: "replace", Value: r.Replace},
 		output.Field{Name: "Differs", Column: "differs", Value: r.Differs},
 		output.Field{Name: "Leased", Column: "leased", Value: r.Leased},
+		output.Field{Name: "Spared", Column: "spared", Value: r.Spared},
 		output.Field{Name: "Same", Column: "same", Value: r.Same},
 		output.Field{Name: "Restored", Column: "restored", Value: r.Restored})
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
@@ -203,10 +204,28 @@ func TestUndoOfKeysWithLeases(t *testing.T) {
 	got := e.undo(1, "except for keys with a lease: /locks/alive and /locks/ended", "live", "/locks/", "--prefix", "--yes")
 	e.has("/locks/", nil)
 	e.paste(0, "expires with it", printedUndos(got)[0]+" --yes")
-	e.undo(0, "will not expire", "live", "/locks/ended", "--yes")
+	e.undo(0, "expires after 60 seconds", "live", "/locks/ended", "--yes")
 	e.has("/locks/", map[string]string{"/locks/alive": "a", "/locks/ended": "b"})
 	e.revoke(alive)
 	e.has("/locks/", map[string]string{"/locks/ended": "b"})
+	e.expiresWithin("/locks/ended", 60)
+
+	// A lock keeps its lease if it gets a value that had none.
+	permanent := e.put("/locks/taken", "nobody")
+	e.put("/locks/taken", "owner", clientv3.WithLease(e.lease()))
+	e.undo(0, "1 key restored", "live", "/locks/taken", "--revision", fmt.Sprint(permanent), "--force", "--yes")
+	e.expiresWithin("/locks/taken", 3600)
+}
+
+func (e *plainEtcd) expiresWithin(key string, seconds int64) {
+	e.t.Helper()
+	r, err := e.client.Get(e.t.Context(), key)
+	kit.Must(e.t, err)
+	lease, err := e.client.TimeToLive(e.t.Context(), clientv3.LeaseID(r.Kvs[0].Lease))
+	kit.Must(e.t, err)
+	if lease.TTL <= 0 || lease.TTL > seconds {
+		e.t.Errorf("%s has the lease %x, with a TTL of %d", key, r.Kvs[0].Lease, lease.TTL)
+	}
 }
 
 func TestUndoOfBinaryKeys(t *testing.T) {
@@ -280,4 +299,26 @@ func TestUndoRefusesKubernetes(t *testing.T) {
 	}
 	e.undo(0, "2 keys restored", "live", "/app/", "--prefix", "--yes")
 	e.has("", want)
+}
+
+// TestUndoOfTypedJSON has values with a kind and an apiVersion, which Calico stores like an API server.
+func TestUndoOfTypedJSON(t *testing.T) {
+	t.Parallel()
+	e := startPlain(t, etcdtest.Config{})
+	const pool = "/calico/resources/v3/projectcalico.org/ippools/pods"
+	want := map[string]string{pool: `{"kind":"IPPool","apiVersion":"projectcalico.org/v3"}`}
+	e.put(pool, want[pool])
+	e.put("/tenant/namespaces/kube-system", "k8s\x00")
+	e.put("/tenant/example.com/widgets/shop/a", `{"apiVersion":"example.com/v1","kind":"Widget"}`)
+	backups := e.backups()
+	e.del("/")
+
+	for _, source := range append(backups, "live") {
+		e.undo(6, "belongs to Kubernetes", source, "/tenant/example.com/", "--prefix", "--yes")
+		e.undo(0, "1 key to restore", source, "/calico/", "--prefix")
+	}
+	limited := e.through(func(_ *pb.TxnRequest, send func() (*pb.TxnResponse, error)) (*pb.TxnResponse, error) { return send() })
+	limited.undo(6, "belongs to Kubernetes", "live", "/tenant/example.com/", "--prefix", "--yes")
+	limited.undo(0, "1 key restored", "live", "/calico/", "--prefix", "--yes")
+	e.has("/", want)
 }

@@ -37,6 +37,7 @@ func (r *undoReport) groups() (all []keyGroup) {
 		add("Created", keyundo.Restored, keyundo.Create)
 		add("Replaced", keyundo.Restored, keyundo.Replace)
 	}
+	add("Left out, because another deletion has removed them", "", keyundo.Spared)
 	add("Left out because of a lease; to restore one, select it without --prefix", "", keyundo.Leased)
 	add("Left with another value; --force replaces it", "", keyundo.Differs)
 	add("Not restored, because another client has changed them since the plan", keyundo.Changed, written...)
@@ -52,21 +53,7 @@ func (r *undoReport) groups() (all []keyGroup) {
 func (r *undoReport) words() string {
 	var p output.Page
 	p.Fact("Source:", "%s, revision %d", r.Source, r.Revision)
-	if d, found := r.deletion(); found {
-		p.Fact("Deletion:", "%s", deletionWords(d))
-		if len(r.from.history.Leased) > 0 {
-			p.Fact("", "Keys with a lease are not counted.")
-		}
-		if d.Truncated {
-			p.Fact("", "It may have begun before etcd's last compaction. For keys that it deleted earlier, use an older backup.")
-		}
-		if d.Untimed() {
-			p.Fact("Time:", "unknown, because etcd does not record it")
-		}
-	} else if h := r.from.history; h != nil {
-		p.Fact("Deletion:", "none since revision %d, so this is the newest state", h.Oldest.Revision)
-		p.Fact("", "For values that were overwritten, add --force and an earlier point in time, as in URL@-10m.")
-	}
+	r.describeSearch(&p)
 	p.Fact("Cluster:", "%s", r.Endpoint)
 	p.Fact("Lease:", "%s", r.leaseWords())
 
@@ -84,13 +71,40 @@ func (r *undoReport) words() string {
 	return strings.TrimSuffix(p.String(), "\n")
 }
 
-// leaseWords returns whether a key that was selected alone gets its lease again, as text. It returns "" if it had none.
+// describeSearch adds the deletion, and the limits of the search for it.
+func (r *undoReport) describeSearch(p *output.Page) {
+	h := r.from.History
+	_, _, isArchive := r.options.Archives.Named(r.Source)
+	if d := r.from.Deletion; d != nil {
+		p.Fact("Deletion:", "%s", deletionWords(*d))
+		if h != nil && len(h.Leased) > 0 {
+			p.Fact("", "Keys with a lease are not counted.")
+		}
+		if d.Truncated {
+			p.Fact("", "It may have begun before etcd's last compaction. For keys that it deleted earlier, use an older backup.")
+		}
+		if d.Untimed() {
+			p.Fact("Time:", "unknown, because etcd does not record it")
+		}
+	} else if h != nil && isArchive {
+		p.Fact("Deletion:", "none since revision %d, so this is the newest state", h.Oldest.Revision)
+		p.Fact("", "For values that were overwritten, add --force and an earlier point in time, as in URL@-10m.")
+	}
+
+	if h != nil && h.UnseenTo > 0 {
+		p.Fact("Unknown:", "the keys and values that were written in revisions %d to %d, and then deleted. The source ends before them, "+
+			"and etcd has compacted them or does not show them to this user", h.UnseenFrom, h.UnseenTo)
+	}
+}
+
+// leaseWords returns which lease a key gets that was selected alone, as text. It returns "" if it gets none.
 func (r *undoReport) leaseWords() string {
-	switch first := r.plan.Items[0]; {
+	switch {
+	case r.plan.NewLease:
+		return fmt.Sprintf("its lease has ended, and it may be a lock, so the key expires after %.0f seconds. To keep it, write it again with etcdctl put",
+			keyundo.LeaseTTL.Seconds())
 	case r.plan.Lease != 0:
 		return fmt.Sprintf("the key gets its lease %016x again, and expires with it", r.plan.Lease)
-	case first.Writes() && first.Lease != 0:
-		return "its lease has ended, so the key gets none, and will not expire"
 	}
 	return ""
 }
@@ -100,7 +114,7 @@ func (r *undoReport) summarize(p *output.Page) {
 	for _, kind := range []struct {
 		n     int
 		words string
-	}{{r.Same, "unchanged"}, {r.Differs, "with another value"}, {r.Leased, "with a lease"}} {
+	}{{r.Same, "unchanged"}, {r.Differs, "with another value"}, {r.Leased, "with a lease"}, {r.Spared, "of other deletions still missing"}} {
 		if kind.n > 0 {
 			others = append(others, fmt.Sprintf("%d %s", kind.n, kind.words))
 		}

@@ -8,6 +8,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"go.etcd.io/raft/v3"
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
@@ -84,6 +85,13 @@ func TestUndoIsDisturbed(t *testing.T) {
 	if n := e.Members[0].Revision(t) - deleted; n != 3 {
 		t.Errorf("%d transactions were applied", n)
 	}
+
+	// A member drops a proposal while the leader changes.
+	e.del("/app/")
+	e.through(atWrite(2, func(*pb.TxnRequest, send) (*pb.TxnResponse, error) {
+		return nil, raft.ErrProposalDropped
+	})).undo(0, "300 keys restored", args...)
+	e.has("/app/", want)
 
 	// The user interrupts it.
 	e.del("/app/")

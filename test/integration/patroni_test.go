@@ -144,7 +144,8 @@ func TestPatroni(t *testing.T) {
 	h.configure("98MB")
 	out := h.run(`systemctl kill --kill-who=main -s STOP patroni
 etcdctl del --prefix /service/
-etcdctl-snapshot-x undo good.db /service/ --prefix --yes
+if etcdctl-snapshot-x undo good.db /service/ --prefix --yes 2>refusal; then exit 1; fi # etcd's history has a newer configuration
+$(tail -n 1 refusal) --yes
 test -z "$(etcdctl get /service/pg/leader)"
 systemctl kill --kill-who=main -s CONT patroni`)
 	t.Log(out)

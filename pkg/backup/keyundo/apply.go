@@ -17,6 +17,14 @@ const batchBytes = 2 << 20
 // Apply writes the keys, reads them back, and sets the results. Keys that have changed or are too large do not stop it.
 // After an error, it still reads back the keys that it has sent.
 func (p *Plan) Apply(ctx context.Context) error {
+	if p.NewLease {
+		lease, err := p.cluster.Grant(ctx, LeaseTTL)
+		if err != nil {
+			return err
+		}
+		p.Lease = lease
+	}
+
 	err := p.write(ctx, p.where(func(i *Item) bool { return i.Writes() && i.Result != Changed }))
 	return cmp.Or(err, p.readBack(ctx, p.where(func(i *Item) bool { return i.Result == Unverified })))
 }

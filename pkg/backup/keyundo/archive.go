@@ -3,70 +3,65 @@ package keyundo
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/mvccpb"
-
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 )
 
-// recentPeriod is the end of an archive that is searched first. An archive of a year has millions of segments.
-const recentPeriod = 24 * time.Hour
+// window is the part of a history that the user has chosen: the deletions after a state, up to a revision. The zero value
+// is the whole history.
+type window struct {
+	from  Point
+	until int64
+}
 
-// SearchArchive returns the deletions in the last day of an archive or, if that has none, in the whole archive. It also
-// returns the newest state. Keys of that state which the cluster lacks count as one more deletion, because an archive is
-// always a little behind.
-func SearchArchive(ctx context.Context, a *archive.Archive, cluster *etcdclient.KV, selected Selection, p Progress) (h History, newest Point, err error) {
-	lines, err := a.LinesAt(ctx, archive.Moment{})
-	if err != nil {
-		return h, newest, err
-	}
-	begin, _, _, _ := lines[0].Ends()
-	_, end, _, _ := lines[len(lines)-1].Ends()
+func (w window) has(d Deletion) bool {
+	return d.Before.Line == w.from.Line && w.from.Revision <= d.Before.Revision && d.Before.Revision < w.until
+}
 
-	for _, since := range []time.Time{end.Add(-recentPeriod), {}} {
-		s := archiveSearch{search: newSearch(selected), archive: a, since: since, namesLines: len(lines) > 1, progress: p}
-		if err := s.readLines(ctx, lines); err != nil {
-			return h, newest, err
-		}
-		if err := s.compare(ctx, cluster); err != nil {
-			return h, newest, err
-		}
-
-		h = s.history()
-		newest = s.at
-		if len(h.Deletions) > 0 || since.Before(begin) {
-			break
-		}
-	}
-	return h, newest, nil
+// passed reports whether a search that has reached a state has found all deletions in the window.
+func (w window) passed(at Point) bool {
+	return w.until > 0 && at != Point{} && (at.Line != w.from.Line || at.Revision >= w.until)
 }
 
 // archiveSearch is a search in an archive.
 type archiveSearch struct {
 	*search
+	window     window
 	archive    *archive.Archive
-	since      time.Time // it begins with the last base snapshot before this time
-	namesLines bool      // a revision alone may be ambiguous
+	namesLines bool // a revision alone may be ambiguous
 	progress   Progress
 }
 
+// nameOf returns the name of a timeline in a Point.
+func (s archiveSearch) nameOf(line string) string {
+	if !s.namesLines {
+		return ""
+	}
+	return line
+}
+
+// readLines reads all timelines, or as much of them as the window needs.
 func (s archiveSearch) readLines(ctx context.Context, lines []*archive.Line) error {
-	if err := s.archive.ListPeriod(ctx, lines, s.since, time.Time{}); err != nil {
+	var since time.Time
+	first := slices.IndexFunc(lines, func(l *archive.Line) bool { return s.window.until > 0 && s.nameOf(l.Name) == s.window.from.Line })
+	if first >= 0 {
+		lines = lines[first:]
+		since = s.basesInWindow(lines[0].Bases)[0].Taken
+	}
+	if err := s.archive.ListPeriod(ctx, lines, since, time.Time{}); err != nil {
 		return err
 	}
 
 	var reach int64
 	for _, line := range lines {
 		for _, stretch := range line.Stretches() {
-			if _, end := stretch.Ends(); end.Before(s.since) {
+			if s.beforeWindow(line.Name, stretch.Reach()+1) {
 				continue
 			}
-			if err := s.readStretch(ctx, stretch); err != nil {
+			if err := s.readStretch(ctx, stretch); err != nil || s.window.passed(s.at) {
 				return err
 			}
 			reach = stretch.Reach()
@@ -75,26 +70,34 @@ func (s archiveSearch) readLines(ctx context.Context, lines []*archive.Line) err
 
 	if s.at.Revision < reach {
 		return hint.New(fmt.Errorf("%w: after revision %d, so later deletions are unknown", archive.ErrGap, s.at.Revision),
-			"add a point in time to the URL; for those that can be restored, see: %s", hint.Archive("status", s.archive.Bucket.URL()))
+			"for the points in time that can be restored, see: %s", hint.Archive("status", s.archive.Bucket.URL()))
 	}
 	return nil
 }
 
-// readStretch reads one base snapshot and the changes after it. It only needs a later base if a segment is missing.
-func (s archiveSearch) readStretch(ctx context.Context, stretch *archive.Stretch) error {
-	bases := stretch.Bases
-	for len(bases) > 1 && bases[1].Taken.Before(s.since) {
+// beforeWindow reports whether the search does not need the states before a revision.
+func (s archiveSearch) beforeWindow(line string, revision int64) bool {
+	return s.nameOf(line) == s.window.from.Line && revision <= s.window.from.Revision
+}
+
+// basesInWindow returns the bases from the last one before the window.
+func (s archiveSearch) basesInWindow(bases []*archive.Folder) []*archive.Folder {
+	for len(bases) > 1 && s.beforeWindow(bases[1].Line, bases[1].Revision) {
 		bases = bases[1:]
 	}
+	return bases
+}
 
-	for i, base := range bases {
+// readStretch reads one base snapshot and the changes after it. It only needs a later base if a segment is missing.
+func (s archiveSearch) readStretch(ctx context.Context, stretch *archive.Stretch) error {
+	for i, base := range s.basesInWindow(stretch.Bases) {
 		if i > 0 && base.Revision <= s.at.Revision {
 			continue
 		}
 		if err := s.readBase(ctx, base); err != nil {
 			return err
 		}
-		if err := s.readChanges(ctx, stretch.Steps); err != nil {
+		if err := s.readChanges(ctx, stretch.Steps); err != nil || s.window.passed(s.at) {
 			return err
 		}
 	}
@@ -107,26 +110,24 @@ func (s archiveSearch) readBase(ctx context.Context, base *archive.Folder) error
 		return err
 	}
 	defer f.Close()
-
-	line := ""
-	if s.namesLines {
-		line = base.Line
-	}
-	return f.Explain(s.readSnapshot(ctx, f, line, base.Taken))
+	return s.readSnapshot(ctx, f, s.nameOf(base.Line), base.Taken)
 }
 
 // readChanges reads the segments that continue the last state, up to the first gap.
 func (s archiveSearch) readChanges(ctx context.Context, all []archive.Step) error {
 	var steps []archive.Step
 	var size int64
-	reached := s.at.Revision
+	reached := s.at
 	for _, step := range all {
-		if step.From <= reached && reached < step.To {
+		if s.window.passed(reached) {
+			break
+		}
+		if step.From <= reached.Revision && reached.Revision < step.To {
 			steps = append(steps, step)
 			size += step.Size
-			reached = step.To
+			reached.Revision = step.To
 		}
-		if step.To == reached && step.Until.After(s.until) {
+		if step.To == reached.Revision && step.Until.After(s.until) {
 			s.until = step.Until
 		}
 	}
@@ -139,24 +140,13 @@ func (s archiveSearch) readChanges(ctx context.Context, all []archive.Step) erro
 			if rev.At.Revision <= s.at.Revision { // segments can overlap
 				continue
 			}
-			d := Deletion{Before: s.at, Last: rev.At.Revision, NotBefore: rev.Time, NotAfter: rev.Time}
+			d := Deletion{Before: s.at, Last: rev.At.Revision, Until: rev.At.Revision, NotBefore: rev.Time, NotAfter: rev.Time}
 			for _, record := range rev.Records {
 				if err := s.apply(record.Value, record.Delete, &d); err != nil {
 					return err
 				}
 			}
 			s.at.Revision = rev.At.Revision
-		}
-		return nil
-	})
-}
-
-// compare records the keys of the last state that the cluster lacks.
-func (s archiveSearch) compare(ctx context.Context, cluster *etcdclient.KV) error {
-	keys := slices.Sorted(maps.Keys(s.existing))
-	return cluster.Read(ctx, lookups(keys, 0), func(i int, found *mvccpb.KeyValue) error {
-		if found == nil {
-			s.noteDeleted(Deletion{Before: s.at, NotBefore: s.until}, keys[i], s.existing[keys[i]])
 		}
 		return nil
 	})

@@ -1,9 +1,10 @@
 package keyundo
 
 import (
+	"hash/maphash"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/backup/undosource"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
 // Point is a state in a history.
@@ -12,11 +13,33 @@ type Point struct {
 	Revision int64
 }
 
+// version describes the value of a key.
+type version struct {
+	create, mod, lease int64
+	size               int64  // of the key and the value, in bytes
+	sum                uint64 // of the value. An earlier undo has given equal values new revisions
+}
+
+var sumSeed = maphash.MakeSeed()
+
+func versionOf(kv schema.KeyValue) version {
+	return version{create: kv.Create, mod: kv.Mod, lease: kv.Lease, size: int64(len(kv.Key) + len(kv.Value)), sum: maphash.Bytes(sumSeed, kv.Value)}
+}
+
+// removal is a deleted key with its last value.
+type removal struct {
+	key string
+	version
+	before int64 // a revision at which the key had that value
+	live   bool  // it was found in the cluster's history after a backup
+}
+
 // Deletion is one transaction that has deleted selected keys, or a loop of them. It does not count keys that the
 // selection omits because of their lease.
 type Deletion struct {
-	Before Point // the last known state with all of the keys
-	Last   int64 // the last revision that deleted one of them; 0: unknown, because the source lacks these changes
+	Before Point // the last known state before it
+	Last   int64 // the last revision that deleted one of the keys; 0: unknown, because the source lacks these changes
+	Until  int64 // selects the deletion together with Before: Last, or else the revision of the next known state
 
 	// The deletion began between these times. They are equal if the time is known, and zero if there is no such bound.
 	NotBefore, NotAfter time.Time
@@ -25,10 +48,14 @@ type Deletion struct {
 	Bytes  int64  // of the keys and their values
 	Prefix string // the longest common prefix of the keys
 
+	// Live is set if it was found in the cluster's history after a backup.
+	Live bool
 	// Truncated is set for a loop that may have begun before the history, so that Before lacks its first keys.
 	Truncated bool
 
-	newest int64 // the last revision that wrote one of the keys
+	removed []removal
+	newest  int64 // the last revision that wrote one of the keys
+	created int64 // the last revision that created one of the keys
 }
 
 // Timed reports whether the time of the deletion is known.
@@ -37,18 +64,17 @@ func (d Deletion) Timed() bool { return !d.NotBefore.IsZero() && d.NotBefore.Equ
 // Untimed reports whether the time of the deletion has no known bound, as in etcd's own history.
 func (d Deletion) Untimed() bool { return d.NotBefore.IsZero() && d.NotAfter.IsZero() }
 
-// AfterArchive reports whether the deletion is later than the end of the archive in which it was searched.
-func (d Deletion) AfterArchive() bool {
-	return d.Last == 0 && !d.NotBefore.IsZero() && d.NotAfter.IsZero()
-}
-
-// add adds the keys of a later deletion.
-func (d *Deletion) add(later Deletion) {
-	d.Last = later.Last
-	d.Keys += later.Keys
-	d.Bytes += later.Bytes
-	d.Prefix = commonPrefix(d.Prefix, later.Prefix)
-	d.newest = max(d.newest, later.newest)
+// remove adds a key.
+func (d *Deletion) remove(r removal) {
+	if d.Keys == 0 {
+		d.Prefix = r.key
+	}
+	d.Prefix = commonPrefix(d.Prefix, r.key)
+	d.Keys++
+	d.Bytes += r.size
+	d.newest = max(d.newest, r.mod)
+	d.created = max(d.created, r.create)
+	d.removed = append(d.removed, r)
 }
 
 // History is the result of a search for deletions.
@@ -56,51 +82,12 @@ type History struct {
 	Oldest    Point      // where the search began
 	Deletions []Deletion // the oldest first
 	Leased    []string   // the deleted keys that do not count because of their lease, sorted
-}
 
-const (
-	// shortestLoop is the number of transactions from which they count as one deletion. Fewer are rather single
-	// commands, between which the user chooses.
-	shortestLoop = 5
-	// longestGap replaces undosource.LongestPause in etcd's history, which has no times. It is the most revisions by
-	// which two transactions of a loop differ, because other clients write meanwhile.
-	longestGap = 10
-)
-
-// joinLoops replaces each loop of transactions by one deletion. oldest is the first state of the history.
-func joinLoops(transactions []Deletion, oldest Point) (all []Deletion) {
-	for len(transactions) > 0 {
-		n := 1
-		for n < len(transactions) && continues(transactions[0], transactions[n-1], transactions[n]) {
-			n++
-		}
-		if n < shortestLoop {
-			n = 1
-		}
-
-		d := transactions[0]
-		for _, later := range transactions[1:n] {
-			d.add(later)
-		}
-		atBeginning := d.Before.Line == oldest.Line && d.Before.Revision-oldest.Revision < longestGap
-		d.Truncated = n > 1 && atBeginning && d.newest <= oldest.Revision
-		all = append(all, d)
-		transactions = transactions[n:]
-	}
-	return all
-}
-
-// continues reports whether next belongs to the loop that goes from first to last.
-func continues(first, last, next Deletion) bool {
-	switch {
-	case last.Last == 0 || next.Last == 0 || next.Before.Line != first.Before.Line:
-		return false
-	case (last.Keys == 1) != (next.Keys == 1): // another kind of command
-		return false
-	case next.newest > first.Before.Revision: // the state before the loop lacks these values
-		return false
-	case last.Timed() && next.Timed():
-		return next.NotBefore.Sub(last.NotBefore) <= undosource.LongestPause
-	}
-	return next.Last-last.Last <= longestGap
+	// Saved is the number of selected keys in the newest state of the backup.
+	Saved int
+	// Runs contains the series of Deletions that may be one loop, each as one deletion.
+	Runs []Deletion
+	// The cluster's changes from UnseenFrom to UnseenTo were not searched, because it has compacted them or does not show
+	// them. Both are 0 if the search has reached the present without such a gap after the backup.
+	UnseenFrom, UnseenTo int64
 }

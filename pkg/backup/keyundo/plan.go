@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
@@ -19,6 +20,7 @@ const (
 	Replace Action = "replace" // it has another value, which the user wants to overwrite
 	Differs Action = "differs" // it has another value, and keeps that
 	Leased  Action = "leased"  // it is missing or differs, but is not written because it had or has a lease
+	Spared  Action = "spared"  // it is missing, but is not written because the chosen deletion has not removed it
 	Same    Action = "same"    // it has the value already
 )
 
@@ -33,6 +35,10 @@ const (
 	Unverified Result = "unverified" // it may have been written, but was not read back
 )
 
+// LeaseTTL is how long a key stays whose lease has ended. The key may be a lock of a dead owner, which no client would
+// release. The time is enough to read the value.
+const LeaseTTL = time.Minute
+
 // Item is a key of a plan.
 type Item struct {
 	*Entry
@@ -40,6 +46,7 @@ type Item struct {
 	Result Result
 
 	mod     int64 // revision of the key's last change in the cluster, as the plan has found it; 0: it is missing
+	lease   int64 // of the key in the cluster; 0: none
 	written int64 // revision at which it got its value; 0: etcd has not confirmed that
 }
 
@@ -51,8 +58,10 @@ type Plan struct {
 	Items []*Item
 	// Revision is the cluster's revision when the plan was made, or Options.PlannedAt. No later value is replaced.
 	Revision int64
-	// Lease is the lease of a key that was selected alone, if it still exists. The key gets it again, and otherwise none.
+	// Lease is the existing lease that a key gets if it was selected alone; 0: none.
 	Lease int64
+	// NewLease is set if the key's lease has ended, so that it gets a new one for LeaseTTL.
+	NewLease bool
 
 	state    *State
 	cluster  *etcdclient.KV
@@ -81,11 +90,14 @@ func NewPlan(ctx context.Context, cluster *etcdclient.KV, state *State, o Option
 	err = p.compare(ctx, p.Items, func(i *Item, live *mvccpb.KeyValue, equal bool) {
 		progress.Add(i.size())
 		i.mod = live.GetModRevision()
+		i.lease = live.GetLease()
 		switch {
 		case equal:
 			i.Action = Same
 		case state.selected.omits(i.Lease) || state.selected.omits(live.GetLease()):
 			i.Action = Leased
+		case live == nil && i.spared:
+			i.Action = Spared
 		case live == nil:
 			i.Action = Create
 		case o.Force:
@@ -103,15 +115,22 @@ func NewPlan(ctx context.Context, cluster *etcdclient.KV, state *State, o Option
 	return p, p.findLease(ctx)
 }
 
-// findLease sets Lease.
+// findLease sets Lease and NewLease. A key that had a lease, or has one, is never written without one.
 func (p *Plan) findLease(ctx context.Context) error {
-	if len(p.Items) != 1 || !p.Items[0].Writes() || p.Items[0].Lease == 0 {
+	if len(p.Items) != 1 || !p.Items[0].Writes() {
 		return nil
 	}
-	exists, err := p.cluster.HasLease(ctx, p.Items[0].Lease)
-	if exists {
-		p.Lease = p.Items[0].Lease
+	item := p.Items[0]
+	lease := cmp.Or(item.Lease, item.lease)
+	if lease == 0 {
+		return nil
 	}
+
+	exists, err := p.cluster.HasLease(ctx, lease)
+	if exists {
+		p.Lease = lease
+	}
+	p.NewLease = !exists
 	return err
 }
 

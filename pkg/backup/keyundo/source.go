@@ -2,13 +2,10 @@ package keyundo
 
 import (
 	"context"
-	"fmt"
-	"slices"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/backup/undosource"
-	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
@@ -20,29 +17,44 @@ type Progress interface {
 	Finish()
 }
 
-// Source has states of the keys since a compaction. The caller must close it.
-type Source interface {
-	// Search returns the deletions of the selected keys.
-	Search(ctx context.Context, selected Selection) (History, error)
-	// State returns the selected keys at a revision; 0: the newest one. The caller must close the state.
-	State(ctx context.Context, selected Selection, revision int64) (*State, error)
-	Close() error
+// source has the states of the keys since a compaction. In its methods, the revision 0 is the newest one.
+type source interface {
+	// search continues s with the history of the source.
+	search(ctx context.Context, s *search) error
+	// state passes the selected keys of a revision to add.
+	state(ctx context.Context, selected Selection, revision int64, add addFunc) error
+	// take calls add for each wanted value that the source has, and deletes it from the map.
+	take(ctx context.Context, wanted map[string]removal, add addFunc) error
+	// probe passes the values of the map's keys to visit, as far as they exist and the user may read them.
+	probe(ctx context.Context, keys map[string]string, revision int64, visit addFunc) error
+	close()
 }
 
-// Snapshot is a Source in a file.
-type Snapshot struct {
+// file is a source in a snapshot.
+type file struct {
 	*snapshot.File
+	view     *keyspace.View
 	progress Progress
 }
 
-// OpenSnapshot opens a snapshot, and refuses a damaged one.
-func OpenSnapshot(ctx context.Context, path string, p Progress) (*Snapshot, error) {
+// newFile closes f if it returns an error.
+func newFile(f *snapshot.File, p Progress) (*file, error) {
+	view, err := f.Keyspace()
+	if err != nil {
+		f.Close()
+		return nil, err
+	}
+	return &file{f, view, p}, nil
+}
+
+// openFile opens a snapshot, and refuses one whose values may be wrong.
+func openFile(ctx context.Context, path string, p Progress) (*file, error) {
 	f, err := snapshot.OpenContext(ctx, path)
 	if err != nil {
 		return nil, err
 	}
 
-	err = undosource.CheckHash(ctx, f, path)
+	_, err = soundness.CheckValues(ctx, f, soundness.Undo)
 	if err == nil && !f.HasTrailer() {
 		err = f.CheckStructure(ctx, p)
 	}
@@ -50,74 +62,75 @@ func OpenSnapshot(ctx context.Context, path string, p Progress) (*Snapshot, erro
 		f.Close()
 		return nil, err
 	}
-	return &Snapshot{f, p}, nil
+	return newFile(f, p)
 }
 
-// CheckOrigin returns undosource.ErrUnknownCluster unless a member of the snapshot is still in the cluster. A snapshot
-// does not contain the ID of its cluster.
-func (s *Snapshot) CheckOrigin(ctx context.Context, cluster *etcdclient.KV) error {
-	facts, err := s.Facts()
-	if err != nil {
-		return err
-	}
-	members, err := cluster.MemberList(ctx)
-	if err != nil {
-		return err
-	}
+func (f *file) close() { f.Close() }
 
-	for _, then := range facts.Members {
-		if slices.ContainsFunc(members, func(now etcdclient.Member) bool { return now.ID == then.ID }) {
-			return nil
-		}
-	}
-	return fmt.Errorf("%.0wcannot determine whether the backup is from the cluster at %s: they have no member ID in common", undosource.ErrUnknownCluster, cluster.Endpoint())
+func (f *file) search(ctx context.Context, s *search) error {
+	return s.readSnapshot(ctx, f.File, s.at.Line, time.Time{})
 }
 
-// Search implements Source.
-func (s *Snapshot) Search(ctx context.Context, selected Selection) (History, error) {
-	found := newSearch(selected)
-	if err := found.readSnapshot(ctx, s.File, "", time.Time{}); err != nil {
-		return History{}, s.Explain(err)
-	}
-	return found.history(), nil
-}
-
-// State implements Source. The keys are in the order in which they were written, because a program that watches them may
-// need one before another.
-func (s *Snapshot) State(ctx context.Context, selected Selection, revision int64) (*State, error) {
-	view, err := s.Keyspace()
-	if err != nil {
-		return nil, err
-	}
-	if revision, err = view.Resolve(revision); err != nil {
-		return nil, s.Explain(err)
-	}
-
+// state passes the keys in the order in which they were written, because a program that watches them may need one before
+// another.
+func (f *file) state(ctx context.Context, selected Selection, revision int64, add addFunc) error {
 	live := map[schema.Revision]bool{}
-	err = view.History(ctx, revision, s.progress, func(c keyspace.Change) error {
+	err := f.view.History(ctx, revision, f.progress, func(c keyspace.Change) error {
 		if c.Live && selected.has(c.Key) {
 			live[c.Rev] = true
 		}
 		return nil
 	})
 	if err != nil {
-		return nil, s.Explain(err)
+		return f.Explain(err)
 	}
+	return f.read(ctx, func(rev schema.Revision) bool { return live[rev] }, add)
+}
 
-	return newState(selected, revision, func(add func(schema.KeyValue) error) error {
-		err := view.After(ctx, 0, func(rev schema.Revision, record []byte) error {
-			if !live[rev] {
-				return nil
-			}
-			kv, err := rev.Record(record)
-			if err != nil {
-				return err
-			}
-			return add(kv)
-		})
-		if err != nil {
-			return s.Explain(err)
+func (f *file) take(ctx context.Context, wanted map[string]removal, add addFunc) error {
+	revisions := map[int64]bool{}
+	for _, r := range wanted {
+		revisions[r.mod] = true
+	}
+	return f.read(ctx, func(rev schema.Revision) bool { return revisions[rev.Main] && !rev.Tombstone }, takeWanted(wanted, add))
+}
+
+// takeWanted returns a function that passes the wanted values to add, and deletes them from the map.
+func takeWanted(wanted map[string]removal, add addFunc) addFunc {
+	return func(kv schema.KeyValue) error {
+		r, found := wanted[string(kv.Key)]
+		if !found || r.lease != kv.Lease || r.sum != versionOf(kv).sum {
+			return nil
 		}
-		return s.Unchanged()
+		delete(wanted, r.key)
+		return add(kv)
+	}
+}
+
+// read passes the records at some revisions to add.
+func (f *file) read(ctx context.Context, wanted func(schema.Revision) bool, add addFunc) error {
+	err := f.view.After(ctx, 0, func(rev schema.Revision, record []byte) error {
+		if !wanted(rev) {
+			return nil
+		}
+		kv, err := rev.Record(record)
+		if err != nil {
+			return err
+		}
+		return add(kv)
 	})
+	if err != nil {
+		return f.Explain(err)
+	}
+	return f.Unchanged()
+}
+
+func (f *file) probe(ctx context.Context, keys map[string]string, revision int64, visit addFunc) error {
+	err := f.view.History(ctx, revision, nil, func(c keyspace.Change) error {
+		if _, found := keys[string(c.Key)]; found && c.Live {
+			return visit(c.KeyValue)
+		}
+		return nil
+	})
+	return f.Explain(err)
 }

@@ -10,10 +10,9 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
-// State contains the selected keys of one revision. Their values are in a temporary file without a name.
+// State contains the keys to restore. Their values are in a temporary file without a name.
 type State struct {
-	Revision int64
-	Entries  []Entry
+	Entries []Entry
 
 	selected Selection
 	values   *os.File
@@ -26,23 +25,28 @@ type Entry struct {
 	Lease int64 // 0: none
 
 	offset int64 // of the value in the file
+	spared bool  // the chosen deletion has not removed the key
+	typed  bool  // the value is JSON that looks like a Kubernetes object
 }
 
+// addFunc receives a key. The slices of kv are only valid during the call.
+type addFunc func(kv schema.KeyValue) error
+
 // newState returns a state with the keys that fill adds.
-func newState(selected Selection, revision int64, fill func(add func(schema.KeyValue) error) error) (*State, error) {
+func newState(selected Selection, fill func(add addFunc) error) (*State, error) {
 	file, err := durable.Nameless("etcd-undo-*")
 	if err != nil {
 		return nil, hint.New(fmt.Errorf("create a temporary file for the values: %w", err), "set TMPDIR to a directory that you may write to")
 	}
 
-	s := &State{Revision: revision, selected: selected, values: file}
+	s := &State{selected: selected, values: file}
 	out := bufio.NewWriterSize(durable.TemporaryWriter(file), 64<<10)
 	var offset int64
 	err = fill(func(kv schema.KeyValue) error {
 		if err := checkPlain(kv); err != nil {
 			return err
 		}
-		s.Entries = append(s.Entries, Entry{Key: string(kv.Key), Size: len(kv.Value), Lease: kv.Lease, offset: offset})
+		s.Entries = append(s.Entries, Entry{Key: string(kv.Key), Size: len(kv.Value), Lease: kv.Lease, offset: offset, typed: schema.IsObject(kv.Value)})
 		offset += int64(len(kv.Value))
 		_, err := out.Write(kv.Value)
 		return err
