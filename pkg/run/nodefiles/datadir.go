@@ -9,12 +9,13 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
-	"github.com/etcd-restore/etcd-restore/pkg/host/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/host/service"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
@@ -48,6 +49,9 @@ func (n Node) repointUnit(ctx context.Context) (*Change, error) {
 	dir := topology.NewReport(n.Facts, nil).Data.MovedTo
 	if dir == "" {
 		return nil, refuse("it is not known where the current data of etcd is")
+	}
+	if err := disk.CheckMounts(ctx, n.Host.Root, dir); err != nil {
+		return nil, err
 	}
 	data, err := n.readData(ctx, dir, "")
 	if err == nil {
@@ -87,7 +91,11 @@ func (n Node) repointPod(ctx context.Context) (*Change, error) {
 
 	flag, _ := n.Etcd.Flags.Get("data-dir") // all flags are known
 	hostPath := file.Manifest.Pod.Volumes[volume].HostPath
-	dir, err := n.chooseDir(ctx, path.Clean(flag.Value), path.Clean(hostPath))
+	dirs := slices.Compact([]string{path.Clean(flag.Value), path.Clean(hostPath)})
+	if err := disk.CheckMounts(ctx, n.Host.Root, dirs...); err != nil {
+		return nil, err
+	}
+	dir, loses, err := n.chooseDir(ctx, dirs)
 	if err != nil {
 		return nil, hint.Default(err, "set the right directory as --data-dir, mountPath and hostPath in %s", file.Path)
 	}
@@ -110,6 +118,7 @@ func (n Node) repointPod(ctx context.Context) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
+	change.Loses = loses
 	edit := change.Do
 	change.Lines = append(change.Lines, "if etcd serves other data from inside its container, a snapshot of that is kept")
 	change.Do = func(ctx context.Context, keep string) error {
@@ -121,19 +130,25 @@ func (n Node) repointPod(ctx context.Context) (*Change, error) {
 	return change, nil
 }
 
-// chooseDir returns the directory that etcd should use.
-func (n Node) chooseDir(ctx context.Context, ofFlag, ofVolume string) (string, error) {
-	var usable []evidence.Source
-	for _, dir := range slices.Compact([]string{ofFlag, ofVolume}) {
+// chooseDir returns the directory that etcd should use, and the writes that it lacks.
+func (n Node) chooseDir(ctx context.Context, dirs []string) (dir, loses string, err error) {
+	var all, usable []evidence.Source
+	for _, dir := range dirs {
 		data, err := n.readData(ctx, dir, "")
+		data.Name = dir
+		all = append(all, data)
 		if err == nil && path.IsAbs(dir) {
 			usable = append(usable, data)
 		}
 	}
 	if len(usable) == 0 {
-		return "", refuse("neither %s nor %s has current data of etcd", ofFlag, ofVolume)
+		return "", "", refuse("etcd has no current data in %s", strings.Join(dirs, " or "))
 	}
-	return chooseData(usable)
+
+	if dir, err = chooseData(usable); err != nil {
+		return "", "", err
+	}
+	return dir, n.LaterWrites(all[slices.Index(dirs, dir)], all...), nil
 }
 
 // chooseData chooses among one or two directories. It prefers a restored directory that has never served, because the user has
@@ -160,8 +175,7 @@ func chooseData(usable []evidence.Source) (string, error) {
 
 // readData reads a data directory, unless a restore or rejoin has replaced it. wal is "" if the WAL is in dir.
 func (n Node) readData(ctx context.Context, dir, wal string) (evidence.Source, error) {
-	replaced := slices.ContainsFunc(n.Data.Found, func(f node.Found) bool { return f.Path == dir && f.Replaced })
-	if replaced || barrier.IsAside(dir) {
+	if n.isReplaced(dir) {
 		return evidence.Source{}, fmt.Errorf("the data in %s is from before a restore or rejoin", dir)
 	}
 
