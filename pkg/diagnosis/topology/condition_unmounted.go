@@ -83,9 +83,10 @@ func (c *ControlPlane) mountFirst() *decision.Decision {
 
 // stateUnmounted returns the state of the control plane while file systems are missing on these nodes.
 func (c *ControlPlane) stateUnmounted(nodes []*Node) string {
-	var emptied, known bool
+	var emptied, known, mayServe bool
 	for _, n := range nodes {
 		emptied = emptied || n.Report.Health.Emptied
+		mayServe = mayServe || n.Report.runsUnasked()
 		known = known || slices.ContainsFunc(n.Report.Unmounted, Unmounted.isKnown)
 	}
 	otherClusterServes := c.ClusterID != "" && slices.ContainsFunc(c.sides(), func(side []*Node) bool { return side[0].Report.Data.ClusterID != c.ClusterID })
@@ -97,7 +98,7 @@ func (c *ControlPlane) stateUnmounted(nodes []*Node) string {
 		return StateSplit
 	case c.quorate():
 		return StateDegraded
-	case len(c.mayServe(false)) > 0, len(c.closed()) > 0:
+	case mayServe, len(c.mayServe(false)) > 0, len(c.closed()) > 0:
 		return StateUnknown
 	}
 	return StateDown
@@ -142,17 +143,29 @@ func (j nodeJudge) mounted() (Advice, bool) {
 	if !j.Role.HasEtcd() {
 		return advise(StateUnknown, j.unmountedClause()+". Mount it, and check the status again.", append(j.mount(), Step{Do: DoStatus})...)
 	}
-	return advise(StateDown, j.unmountedClause()+"."+mountIt, j.mount()...)
+	state := StateDown
+	if j.runsUnasked() {
+		state = StateUnknown
+	}
+	return advise(state, j.unmountedClause()+"."+mountIt, j.mount()...)
 }
 
-// overlaid returns a problem if etcd serves from a directory on which another disk should be mounted.
+// runsUnasked reports whether an etcd has locked the data, and it is not known whether it serves.
+func (r *Report) runsUnasked() bool { return r.Data.InUse && !r.etcd().IsKnown() }
+
+// overlaid returns a problem if etcd serves from a directory on which another disk should or may have to be mounted.
 // That disk may have newer data, and mounting it hides the data that etcd serves.
 func (r *Report) overlaid() []problem {
 	i := slices.IndexFunc(r.Unmounted, func(m Unmounted) bool { return m.Command != "" && m.isKnown() })
-	if i < 0 || r.hidden() || !r.Health.Serves {
+	switch {
+	case r.hidden(), !r.Health.Serves, r.CheckMounted() == nil:
 		return nil
+	case i < 0:
+		return onNode(r.unmountedClause(), showDisks)
 	}
 	m := r.Unmounted[i]
 	const text = "%s. The files in use may be older than those on that disk, and mounting it would hide them: compare both, or remove a disk that is gone from %s"
-	return onNode(fmt.Sprintf(text, m, m.From), "lsblk -f; findmnt --fstab")
+	return onNode(fmt.Sprintf(text, m, m.From), showDisks)
 }
+
+const showDisks = "lsblk -f; findmnt --fstab"
