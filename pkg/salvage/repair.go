@@ -165,7 +165,10 @@ func (m *member) tryPlan(ctx context.Context, cfg Config, plan *repair.Plan, to 
 		return err
 	}
 
-	m.database = database{db: path, owner: m.log.MemberID, comparedFrom: plan.ComparedFrom}
+	m.database = database{db: path, comparedFrom: plan.ComparedFrom}
+	if m.log != nil { // a single file has none
+		m.owner = m.log.MemberID
+	}
 	if err := m.database.read(); err != nil {
 		return err
 	}
