@@ -60,6 +60,7 @@ func exitTable() exitcode.Table {
 		{Is: workflow.ErrRolledBack, Code: exitcode.RolledBack},
 		{Is: workflow.ErrCommitted, Code: exitcode.Refused},
 
+		{Is: clusterrestore.ErrLateHook, Code: exitcode.NeedsPerson},
 		{Is: remedy.ErrManual, Code: exitcode.NeedsPerson},
 		{Is: remedy.ErrNotAccepted, Code: exitcode.Refused},
 		{Is: remedy.ErrOutdated, Code: exitcode.Refused},

@@ -48,7 +48,7 @@ func startRoom(limit int64) int64 { return min(limit/6, 8<<20) }
 // KeepsRevision refuses an etcd whose revision can decrease after a crash during a compaction (etcd-io/etcd#17780).
 // Marking old revisions as compacted starts such a compaction. All versions from 3.6 on are safe.
 func KeepsRevision(v *semver.Version, settings string) error {
-	patch := map[int64]int64{4: 32, 5: 14}[v.Minor]
+	patch := firstSafePatch(v.Minor)
 	if v.Patch >= patch {
 		return nil
 	}
@@ -56,7 +56,20 @@ func KeepsRevision(v *semver.Version, settings string) error {
 		"change the image in %s to 3.%d.%d or later first", settings, v.Minor, patch)
 }
 
-// HookEndsRun reports whether the failure of a hook ends the restore. Once etcd stops, it is only a warning.
+// firstSafePatch returns the first patch version of a minor version of etcd 3 that KeepsRevision accepts.
+func firstSafePatch(minor int64) int64 { return map[int64]int64{4: 32, 5: 14}[minor] }
+
+// MinorKeepsRevision is KeepsRevision if only the minor version of etcd is known, such as "3.5".
+func MinorKeepsRevision(minor, settings string) error {
+	first, err := semver.NewVersion(minor + ".0")
+	if err == nil && firstSafePatch(first.Minor) == 0 {
+		return nil
+	}
+	return hint.New(fmt.Errorf("%w: no member answers, and the image does not show whether etcd is at least 3.4.32 or 3.5.14. Older versions can lose the raised revision in a crash", ErrVersion),
+		"put the version into the tag of the image in %s. If you know that it is recent enough, ignore this check", settings)
+}
+
+// HookEndsRun reports whether the failure of a hook ends the restore. Once etcd stops, the restore continues.
 func HookEndsRun(when string) bool {
 	return when == "before-stage" || when == "after-stage" || when == "before-stop"
 }

@@ -31,4 +31,6 @@ var (
 	ErrLeft = errors.New("the nodes continue by themselves")
 	// ErrHook is returned if a hook fails.
 	ErrHook = errors.New("hook failed")
+	// ErrLateHook is returned if a restore is complete, but a hook has failed after it was too late to cancel it.
+	ErrLateHook = errors.New("the restore is complete, but not all hooks have succeeded")
 )

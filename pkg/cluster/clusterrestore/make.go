@@ -303,21 +303,16 @@ func listed(r topology.Report) (members []schema.Member) {
 
 // oldQuorum checks that the old members outside of the plan are not a quorum (I6), for every
 // membership that the old cluster may have had. A node that is not restored counts as running,
-// unless the user asserts that it is destroyed.
+// unless the user asserts that it is destroyed. If no membership is known, the check OldMembers refuses the plan.
 func (req *Request) oldQuorum(d *noderestore.Decision, inSnapshot []schema.Member) (warnings []string, err error) {
 	cluster, err := d.Cluster()
 	if err != nil {
 		return nil, err
 	}
 
-	all := req.configurations(inSnapshot)
-	if len(all) == 0 {
-		warnings = append(warnings, "the members of the old cluster are not known: power off any member that is not part of this restore")
-	}
-
 	var left []string
 	severalClusters := len(d.OldClusters) > 0
-	for _, c := range all {
+	for _, c := range req.configurations(inSnapshot) {
 		if severalClusters && c.alone {
 			continue
 		}

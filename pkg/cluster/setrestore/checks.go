@@ -56,6 +56,7 @@ func (p *Restore) Check(ctx context.Context) error {
 	checks := slices.Concat(f.Set.Checks(true), volumeChecks(f.Set, volumes[0]), []preflight.Check{
 		statefulset.Check("NoRunInProgress", !mayAbandon, unfinished(f, mayAbandon && p.Request.Abandon)),
 		statefulset.Check("Members", true, p.checkMembers(ctx, f.Set)),
+		statefulset.Check("OldMembers", false, preflight.OldMembersKnown(len(p.Decision.EarlierMembers()) > 0)),
 		statefulset.Check("DiskSpace", false, space...),
 		quota,
 		p.flagsCheck(),
@@ -159,7 +160,7 @@ func (p *Restore) versionCheck(reports []*topology.Report) preflight.Check {
 	if v, err := semver.NewVersion(version); err == nil {
 		return statefulset.Check("EtcdVersion", false, safety.SuitsRestore(v, flagPlace))
 	}
-	return statefulset.Warning("EtcdVersion", errors.New("no member answers, and the image does not show whether etcd is at least 3.4.32 or 3.5.14"))
+	return statefulset.Check("EtcdVersion", false, safety.MinorKeepsRevision(p.Decision.TargetVersion, flagPlace)) // the commit comes before etcd starts
 }
 
 // badCertificate returns an error if a member has a certificate that is not valid.

@@ -39,6 +39,9 @@ func (m *machine) startEtcd(ctx context.Context) error {
 	if err := m.WaitEtcd(ctx, m.Serve, m.abortWithOthers(m.restoredHere)); err != nil {
 		return err
 	}
+	if err := m.checkNewVersion(ctx); err != nil {
+		return err
+	}
 	return m.ClientsOut() // check again, because the wait may have taken long
 }
 
@@ -51,7 +54,7 @@ func (m *machine) serves(ctx context.Context) (bool, error) {
 	if !in {
 		return false, nil
 	}
-	return m.ClientsOut() == nil && m.restoredHere(ctx) == nil, ctx.Err()
+	return m.ClientsOut() == nil && m.restoredHere(ctx) == nil && m.checkNewVersion(ctx) == nil, ctx.Err()
 }
 
 // isRestored compares the status of a member with the plan.

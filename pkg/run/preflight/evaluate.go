@@ -69,7 +69,8 @@ func (c Check) result(f Finding, ignored bool, hints hint.Target) Result {
 		r.ignorable = false
 		r.What += "; this cannot be ignored, because a rollback could fail, too"
 	}
-	if r.Severity == Error && ignored && r.ignorable {
+	mayFailLater := errors.As(f.Err, new(versionPostponedError))
+	if (r.Severity == Error || mayFailLater) && ignored && r.ignorable {
 		r.Severity = Warning
 		r.Ignored = true
 	}

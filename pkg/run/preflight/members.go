@@ -84,6 +84,20 @@ func (s *subject) oldMembers(ctx context.Context) (lists []memberList) {
 	return lists
 }
 
+// oldMembersKnown checks that the plan could be compared with a list of the old members. Without one, oldQuorum proves nothing.
+func (s *subject) oldMembersKnown(context.Context) []Finding {
+	return bad(OldMembersKnown(!s.OldUnknown))
+}
+
+// OldMembersKnown returns the error of the check OldMembers, or nil if a list of the old members is known.
+func OldMembersKnown(known bool) error {
+	if known {
+		return nil
+	}
+	return hint.New(fmt.Errorf("%w: neither a node's data nor the snapshot has etcd's member list, so an old member outside of the plan may still run", ErrTwoQuorums),
+		"use a snapshot that etcd has sent. Or power off each old member that is not part of this restore, and then ignore this check")
+}
+
 // oldQuorum checks that the old cluster cannot continue without the members in the plan and without the
 // destroyed ones (invariant I6). This has to hold even if some members in the plan are rolled back
 // alone. All members in the plan are stopped before a new member starts, and the restore verifies that.
@@ -97,11 +111,8 @@ func (s *subject) oldQuorum(ctx context.Context) []Finding {
 	}
 
 	lists := s.oldMembers(ctx)
-	if len(lists) == 0 && s.Snapshot.Excerpt != nil { // the plan has a note if no node and no snapshot lists them
-		return skip("this node has no list of the old members; the plan was checked with those of the other nodes and of the snapshot")
-	}
 	if len(lists) == 0 {
-		return warn(errors.New("the members of the old cluster are not known: power off any member that is not part of this restore"))
+		return skip("this node has no list of the old members; the plan is checked with those of the other nodes and of the snapshot, see OldMembers")
 	}
 
 	var found []Finding

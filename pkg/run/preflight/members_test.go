@@ -1,9 +1,12 @@
 package preflight_test
 
 import (
+	"errors"
 	"os"
+	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
@@ -151,10 +154,25 @@ func TestOldQuorum(t *testing.T) {
 				kit.Must(t, os.RemoveAll(w.node.Path("/var/lib/etcd")))
 				kit.Must(t, os.Remove(w.snapshot))
 			},
-			want: warnings("are not known"),
+			want: skips("see OldMembers"),
 			also: []string{"EtcdStorage", "SameFilesystem", "SnapshotIntegrity", "SnapshotVersion", "SnapshotOrigin", "Encryption", "Quota", "FreeSpace"},
 		},
 	})
+}
+
+// TestOldMembers checks that a restore is refused if no source lists the old members, unless the user ignores that.
+func TestOldMembers(t *testing.T) {
+	t.Parallel()
+	try(t, "OldMembers", map[string]wrong{
+		"no list": {change: asked(func(r *preflight.Request) { r.OldUnknown = true }), want: fails("member list")},
+	})
+
+	w := newWorld(t, "kubeadm-1.37.yaml")
+	w.request.OldUnknown = true
+	_, err := w.results(t)
+	if !errors.Is(err, preflight.ErrTwoQuorums) || !strings.HasSuffix(hint.Of(err), "--ignore-preflight-errors=OldMembers") {
+		t.Errorf("%v; hint: %s", err, hint.Of(err))
+	}
 }
 
 // A node without old data leaves the old members to the workstation, which has the snapshot and the other nodes' lists.

@@ -23,6 +23,7 @@ type Request struct {
 	Bump          bool                // the restore raises the revision
 	TargetVersion string              // minor version of etcd for which the data is written, "3.6"; "" means that of the snapshot
 	Destroyed     []string            // members of the old cluster that the user named as destroyed
+	OldUnknown    bool                // neither a node's data nor the snapshot has a list of the old members
 	Split         bool                // the nodes have the data of several clusters, so none of them rolls back alone
 
 	DataDir string // of the new member, as seen by the node
@@ -104,6 +105,7 @@ var table = []struct {
 	{"Clock", false, host, (*subject).clock},
 	{"Members", false, etcd, (*subject).members},
 	{"MembersReachable", false, etcd, (*subject).membersReachable},
+	{"OldMembers", false, etcd, (*subject).oldMembersKnown},
 	{"OldQuorum", true, etcd, (*subject).oldQuorum},
 	{"SnapshotIntegrity", true, etcd, (*subject).snapshotIntegrity},
 	{"SnapshotVersion", false, etcd, (*subject).snapshotVersion},

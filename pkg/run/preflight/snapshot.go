@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/coreos/go-semver/semver"
@@ -216,8 +217,21 @@ func (s *subject) unknownVersion(e *node.Etcd) []Finding {
 	if e.DataVersion != "" {
 		basis = "the restore relies on this node's data, which is from etcd " + e.DataVersion
 	}
-	return warn(hint.New(fmt.Errorf("%w; %s", e.VersionErr, basis),
-		"make sure that etcd is at least 3.4.32, 3.5.14 or 3.6.0: older versions can lose the raised revision in a crash"))
+	return warn(hint.New(versionPostponedError{fmt.Errorf("%w; %s", e.VersionErr, basis)},
+		"the restore checks the version when etcd has started, and rolls back unless it is at least 3.4.32, 3.5.14 or 3.6.0: older versions can lose the raised revision in a crash"))
+}
+
+// versionPostponedError is the finding of EtcdVersion if only the new etcd can report its version.
+type versionPostponedError struct{ error }
+
+func (e versionPostponedError) Unwrap() error { return e.error }
+
+// PostponesVersion reports whether the restore has to check the version of the new etcd, because the check EtcdVersion
+// could not, and the user does not ignore it. r may be nil.
+func (r *Report) PostponesVersion() bool {
+	return r != nil && slices.ContainsFunc(r.Results, func(result Result) bool {
+		return result.Check == "EtcdVersion" && result.Severity == Warning && !result.Ignored
+	})
 }
 
 // snapshotVersion compares the version of the snapshot with the version of the node's etcd. etcd

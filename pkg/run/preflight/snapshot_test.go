@@ -130,6 +130,24 @@ func TestEtcdVersion(t *testing.T) {
 	})
 }
 
+// TestPostponedVersion checks that the restore gets the duty to check an unknown version, unless the user ignores the check.
+func TestPostponedVersion(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "kubeadm-1.37.yaml")
+	postpones := func(ignore ...string) bool {
+		results, err := w.results(t, ignore...)
+		kit.Must(t, err)
+		return (&preflight.Report{Results: results}).PostponesVersion()
+	}
+	if postpones() {
+		t.Error("a known version is checked again")
+	}
+	w.manifest(t, "etcd:v3.7.3", "etcd:latest")
+	if !postpones() || postpones("EtcdVersion") {
+		t.Error("an unknown version is not checked, or in spite of the flag")
+	}
+}
+
 // TestSnapshotVersion compares real snapshots with the versions of etcd that will serve them.
 func TestSnapshotVersion(t *testing.T) {
 	t.Parallel()

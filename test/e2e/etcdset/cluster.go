@@ -69,8 +69,14 @@ func Prepare(t etcdtest.T, l *lab.Lab, programs map[string]string) *Cluster {
 	return &Cluster{Lab: l, Kube: kube, dial: l.Node(1).Dialer(t)}
 }
 
-// Image returns the name of the layout's image. Its tag does not show the version of etcd.
-func (l Layout) Image() string { return "lab.test/etcd:" + string(l) }
+// Image returns the name of the layout's image. Its tag only shows the version of etcd for 3.5, where a restore without a
+// running member needs it.
+func (l Layout) Image() string {
+	if l == OldScripts {
+		return "lab.test/etcd:3.5.14-" + string(l) // the patch version is the lowest that a restore accepts
+	}
+	return "lab.test/etcd:" + string(l)
+}
 
 // plainImage returns an image like etcd's own, without a shell.
 func plainImage(t etcdtest.T, layout Layout, v etcdtest.Version) lab.Image {

@@ -9,8 +9,10 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 )
@@ -51,7 +53,21 @@ type hookRunner struct {
 	nodes    []string
 	out      io.Writer // for their output
 	announce func(when string)
-	warn     func(error)
+	warn     func(error) // for a failure that does not end the restore
+
+	mu     sync.Mutex
+	failed []error // the same failures
+}
+
+// result returns the error of a restore, or ErrLateHook if it has none and a hook has failed.
+func (h *hookRunner) result(err error) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if err != nil || len(h.failed) == 0 {
+		return err
+	}
+	return hint.New(fmt.Errorf("%w: %w", clusterrestore.ErrLateHook, errors.Join(h.failed...)),
+		"do not restore again: run the failed hook by hand, and those that follow it for the same phase")
 }
 
 // Fire implements clusterrestore.Hooks.
@@ -65,6 +81,9 @@ func (h *hookRunner) Fire(ctx context.Context, when string) error {
 			return err
 		} else if err != nil {
 			h.warn(err)
+			h.mu.Lock()
+			h.failed = append(h.failed, err)
+			h.mu.Unlock()
 			break
 		}
 	}

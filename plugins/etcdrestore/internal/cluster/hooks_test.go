@@ -28,7 +28,11 @@ func TestHooks(t *testing.T) {
 	}
 	var out bytes.Buffer
 	var warning error
-	h := &hookRunner{hooks, "20260102T030405Z-4f2a", []string{"cp1", "cp2"}, &out, func(string) {}, func(err error) { warning = err }}
+	h := &hookRunner{
+		hooks: hooks, run: "20260102T030405Z-4f2a", nodes: []string{"cp1", "cp2"}, out: &out,
+		announce: func(string) {}, warn: func(err error) { warning = err },
+	}
+	kit.Must(t, h.result(nil))
 	for when, want := range map[string]error{"before-stop": nil, "after-stop": nil, "after-stage": clusterrestore.ErrHook, "after-verify": nil} {
 		if err := h.Fire(t.Context(), when); !errors.Is(err, want) {
 			t.Errorf("%s: %v, want %v", when, err, want)
@@ -36,6 +40,9 @@ func TestHooks(t *testing.T) {
 	}
 	if !errors.Is(warning, clusterrestore.ErrHook) {
 		t.Errorf("the warning is %v", warning)
+	}
+	if err := h.result(nil); !errors.Is(err, clusterrestore.ErrLateHook) {
+		t.Errorf("a complete restore returns %v", err)
 	}
 	if got, want := out.String(), "20260102T030405Z-4f2a before-stop cp1,cp2\n"; got != want {
 		t.Errorf("it printed %q, want %q", got, want)

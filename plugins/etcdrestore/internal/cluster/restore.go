@@ -215,12 +215,14 @@ func (r *plannedRestore) run(ctx context.Context, s settings.Settings, hooks []h
 	progress := r.cluster.NewRunProgress(r.ID(), r.Names())
 	defer progress.Close()
 	options := runOptions(r.cluster, progress, s)
+	runner := &hookRunner{hooks: hooks, run: r.ID(), nodes: r.Names(), out: progress, announce: progress.Hook, warn: progress.Warn}
 	if len(hooks) > 0 {
-		options.Hooks = &hookRunner{hooks, r.ID(), r.Names(), progress, progress.Hook, progress.Warn}
+		options.Hooks = runner
 	}
 	result, err := r.Run(ctx, options)
 	progress.Close()
-	return finish(ctx, r.cluster, r.fleet, result, r.Plan, r.Plane, r.backup, err)
+	end, err := finish(ctx, r.cluster, r.fleet, result, r.Plan, r.Plane, r.backup, err)
+	return end, runner.result(err)
 }
 
 // reachTimeout is the time limit for a node that does not answer before anything is stopped.

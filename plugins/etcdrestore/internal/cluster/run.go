@@ -39,8 +39,8 @@ down until you run "resume" or "rollback".
 A --hook is a shell command that runs before or after a phase: stage, stop,
 cutover, start, verify, post-restore. It gets the variables ETCD_RESTORE_RUN,
 ETCD_RESTORE_PHASE and ETCD_RESTORE_NODES. If a hook up to before-stop fails,
-the restore is canceled. The nodes do not wait for later hooks, whose errors are
-only warnings.`,
+the restore is canceled. The nodes do not wait for later hooks. If one of them
+fails, the restore continues, and the command exits with 4.`,
 		Example: `  # With the API server up
   kubectl etcd-restore restore snapshot.db
 

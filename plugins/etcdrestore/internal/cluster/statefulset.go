@@ -51,9 +51,10 @@ func (plannedSet) during(_ context.Context, ask func() error) error { return ask
 func (p plannedSet) run(ctx context.Context, s settings.Settings, hooks []hook) (ending, error) {
 	announce := func(when string) { p.cluster.Note("hook " + when) }
 	warn := func(err error) { p.cluster.Say("warning: %v", err) }
-	runner := &hookRunner{hooks, p.ID(), p.Names(), p.cluster.Streams.ErrOut, announce, warn}
+	runner := &hookRunner{hooks: hooks, run: p.ID(), nodes: p.Names(), out: p.cluster.Streams.ErrOut, announce: announce, warn: warn}
 	result, err := p.Run(ctx, setrestore.Options{Settings: s, Hooks: runner})
-	return finishSet(ctx, p.cluster, p.fleet, result, err)
+	end, err := finishSet(ctx, p.cluster, p.fleet, result, err)
+	return end, runner.result(err)
 }
 
 // finishSet returns the result of a run. If a restore is complete, it checks the members.

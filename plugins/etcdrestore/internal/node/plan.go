@@ -181,6 +181,7 @@ func (o *NodePlanOptions) plan(ctx context.Context, facts *node.Facts) (*noderes
 		d := &plan.Decision
 		request.Snapshot.Path = d.Snapshot.Path
 		request.Snapshot.SHA256 = d.Snapshot.SHA256
+		request.OldUnknown = len(d.EarlierMembers()) == 0
 		if o.uploaded && plan.Node.Mode != "" { // staging hashes it before the signal to continue
 			o.input.Sums.Database = d.Snapshot.SHA256
 		}

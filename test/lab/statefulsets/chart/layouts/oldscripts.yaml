@@ -3,7 +3,7 @@ suffix: .{{ .Release.Namespace }}.svc.cluster.local
 gracePeriod: 10
 podSecurityContext: {fsGroup: 1001}
 container:
-  image: lab.test/etcd:oldscripts
+  image: lab.test/etcd:3.5.14-oldscripts
   env:
   - {name: BITNAMI_DEBUG, value: "false"}
   - {name: MY_POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
