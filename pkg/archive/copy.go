@@ -22,6 +22,9 @@ type CopyOptions struct {
 	All      bool     // compare all folders, read all objects of the copy, and fetch again what Policy keeps
 	Accept   bool     // accept the defects that this call finds, so that later calls do not report them
 	Progress Progress // nil: none
+
+	// Begin is called when the destination is accepted, before it gets any object. It may be nil.
+	Begin func(context.Context) error
 }
 
 // Copied is the result of [Archive.Copy].
@@ -53,6 +56,12 @@ func (a *Archive) Copy(ctx context.Context, to *Archive, o CopyOptions) (Copied,
 	if err != nil {
 		return Copied{}, err
 	}
+	if o.Begin != nil {
+		if err := o.Begin(ctx); err != nil {
+			return Copied{}, err
+		}
+	}
+
 	c := &copier{copyPlan: plan, intact: map[string]bool{}, compared: map[*Folder]bool{}, result: Copied{Sealed: plan.sealed}}
 	c.misses = newMisses(plan)
 	err = inTurn(ctx, c.applyPolicy, c.copyLines, c.copyIndex, c.copyPKIs, c.copyDrills, c.audit, c.compareEnds, c.defects.store)

@@ -84,7 +84,7 @@ func TestCopyInterrupted(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(stories)) {
 		story := stories[name]
 		for n := range len(story.with(t, story.before).copy(story.copied.clone(), story.options).all) {
-			keyless := n%3 == 2 && story.options == archive.CopyOptions{}
+			keyless := n%3 == 2 && !story.options.All && !story.options.Accept && story.options.Policy == archive.Policy{}
 			runs = append(runs, copyRun{name, n, true, n%2 == 1, keyless})
 			if story.before != story.after {
 				runs = append(runs, copyRun{name, n, false, n%2 == 1, keyless})

@@ -28,7 +28,7 @@ type copyPlan struct {
 func planCopy(ctx context.Context, from Archive, to bucket.Bucket, o CopyOptions) (*copyPlan, error) {
 	c := &copyPlan{CopyOptions: o, from: &from, to: &Archive{Bucket: destination{to}, Key: from.Key}}
 	c.defects = &defects{bucket: c.to.Bucket, accepting: o.Accept}
-	return c, inTurn(ctx, c.readSource, c.readEnds, c.defects.read, c.readDestination, c.checkSameArchive, c.checkSameNewest, c.selectFolders, c.readLinks)
+	return c, inTurn(ctx, c.readSource, c.readEnds, c.defects.read, c.readDestination, c.checkSameArchive, c.checkSameNewest, c.selectFolders, c.readLinks, c.keepOneNewest)
 }
 
 // listsAll reports whether all folders are compared. That is also necessary to know whether a defect is fixed.

@@ -32,34 +32,39 @@ type PolicyRecord struct {
 	Damaged bool   `json:"-"`             // the object is not authentic, so only Number is set
 }
 
-func policyName(number int64) string { return fmt.Sprintf("%s%010d", policiesFolder, number) }
+// policyKind is the part of a record's name before its number.
+type policyKind string
+
+const (
+	ownPolicy    policyKind = policiesFolder             // the archive has had this policy
+	sourcePolicy policyKind = policiesFolder + "source-" // the archive is a copy of one with this policy
+)
+
+func (k policyKind) name(number int64) string { return fmt.Sprintf("%s%010d", k, number) }
+
+// policyNumbers returns the numbers of the records of a kind among names, the highest first.
+func policyNumbers(names []string, kind policyKind) (numbers []int64) {
+	for _, name := range names {
+		if n, err := strconv.ParseInt(strings.TrimPrefix(name, string(kind)), 10, 64); err == nil && n > 0 && name == kind.name(n) {
+			numbers = append(numbers, n)
+		}
+	}
+	slices.Sort(numbers)
+	slices.Reverse(numbers)
+	return numbers
+}
 
 // Policies returns the recorded policies, the newest first. Without the key of an encrypted archive, it does not check
 // their HMACs.
 func (a *Archive) Policies(ctx context.Context) iter.Seq2[PolicyRecord, error] {
 	return func(yield func(PolicyRecord, error) bool) {
-		var numbers []int64
-		for e, err := range a.Bucket.List(ctx, policiesFolder, "") {
-			if err != nil {
-				yield(PolicyRecord{}, err)
-				return
-			}
-			if n, err := strconv.ParseInt(strings.TrimPrefix(e.Name, policiesFolder), 10, 64); err == nil && n > 0 && e.Name == policyName(n) {
-				numbers = append(numbers, n)
-			}
+		names, err := listNames(ctx, a.Bucket, policiesFolder)
+		if err != nil {
+			yield(PolicyRecord{}, err)
+			return
 		}
-		slices.Sort(numbers)
-
-		key := a.Key
-		key.ignoresSeals = len(numbers) > 0 && !key.Encrypts() && errors.Is(a.CheckKey(ctx), ErrKey)
-
-		for _, n := range slices.Backward(numbers) {
-			r, err := a.readPolicy(ctx, key, n)
-			misnamed := err == nil && r.Number != n
-			if isDamage(err) || misnamed {
-				r = PolicyRecord{Number: n, Damaged: true}
-				err = nil
-			}
+		for _, n := range policyNumbers(names, ownPolicy) {
+			r, err := a.readPolicy(ctx, ownPolicy, n)
 			if !yield(r, err) || err != nil {
 				return
 			}
@@ -67,13 +72,20 @@ func (a *Archive) Policies(ctx context.Context) iter.Seq2[PolicyRecord, error] {
 	}
 }
 
-func (a *Archive) readPolicy(ctx context.Context, key Key, number int64) (r PolicyRecord, err error) {
-	object, err := a.Bucket.Get(ctx, policyName(number))
-	if err != nil {
-		return r, err
+// readPolicy reads a record. Damage is not an error.
+func (a *Archive) readPolicy(ctx context.Context, kind policyKind, number int64) (r PolicyRecord, err error) {
+	key := a.Key
+	key.ignoresSeals = !key.Encrypts() && errors.Is(a.CheckKey(ctx), ErrKey)
+
+	object, err := a.Bucket.Get(ctx, kind.name(number))
+	if err == nil {
+		defer object.Close()
+		err = key.unseal(bufio.NewReader(object), &r)
 	}
-	defer object.Close()
-	err = key.unseal(bufio.NewReader(object), &r)
+	misnamed := err == nil && r.Number != number
+	if isDamage(err) || misnamed {
+		return PolicyRecord{Number: number, Damaged: true}, nil
+	}
 	return r, err
 }
 
@@ -90,7 +102,7 @@ func (a *Archive) RecordPolicy(ctx context.Context, r PolicyRecord) error {
 	if err != nil {
 		return err
 	}
-	return a.Bucket.Put(ctx, policyName(r.Number), bytes.NewReader(object), int64(len(object)))
+	return a.Bucket.Put(ctx, ownPolicy.name(r.Number), bytes.NewReader(object), int64(len(object)))
 }
 
 // CheckKey returns ErrKey if the key belongs to another archive, or if an encrypted archive has no key. Any key fits an

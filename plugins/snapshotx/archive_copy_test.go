@@ -103,7 +103,12 @@ func TestCopyWithPolicy(t *testing.T) {
 	requireRun(t, 2, "--archive-key", "archive", "copy", dir, full, "--keep", "1h")
 	for to, want := range map[string]string{full: "Deleted the changes after 3 kept snapshots", fresh: "Copied 4 snapshots and 1 segment of"} {
 		args := []string{"archive", "copy", dir, to, "--keep", "12h", "--keep-daily", "30d", "--archive-key", writeKey}
-		requireRun(t, 0, want, args...)
+		if to == full {
+			requireRun(t, 6, "--give-up changes", args...)
+			requireRun(t, 0, want, append(args, "--give-up", "changes")...)
+		} else {
+			requireRun(t, 0, want, args...)
+		}
 		requireRun(t, 0, "Nothing is new\nThe copy ends at revision 9", args...)
 		requireRun(t, 0, "", "verify", to, "--archive-key", readKey)
 	}

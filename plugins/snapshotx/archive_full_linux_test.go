@@ -16,7 +16,7 @@ import (
 // TestFullDisk checks that a policy with tiers frees a full disk, in prune and in copy.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
-	policy := []string{"--keep", "1s", "--keep-monthly", "forever"}
+	policy := []string{"--keep", "1s", "--keep-monthly", "forever", "--give-up", "changes"}
 	for _, verb := range []string{"prune", "copy"} {
 		disk := t.TempDir()
 		linux.Mount(t, "tmpfs", disk, "tmpfs", 0, "size=1m,nr_inodes=100")

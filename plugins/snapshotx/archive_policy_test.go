@@ -155,12 +155,14 @@ func TestShorterPolicy(t *testing.T) {
 	requireRun(t, 2, "--keep is empty", "archive", "copy", dir, second, "--keep=")
 }
 
-// TestPruneOfMovedArchive prunes a copy, which has the daily snapshots of its source, but not the record of its policy.
+// TestPruneOfMovedArchive prunes a copy that an earlier release has made. It has the daily snapshots of its source, but
+// not the record of its policy.
 func TestPruneOfMovedArchive(t *testing.T) {
 	t.Parallel()
 	dir, moved := threeDays(t, archive.Key{}), t.TempDir()
 	requireRun(t, 0, "", "archive", "prune", dir, "--keep=1h", "--keep-daily=forever", "--yes")
 	requireRun(t, 0, "", "archive", "copy", dir, moved)
+	kit.Must(t, os.RemoveAll(filepath.Join(moved, "policies")))
 	requireRun(t, 6, "--give-up unknown", "archive", "prune", moved, "--keep=1h", "--yes")
 	requireRun(t, 0, "Deleted 1 snapshot", "archive", "prune", moved, "--keep=1h", "--yes", "--give-up=unknown")
 }

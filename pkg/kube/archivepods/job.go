@@ -61,7 +61,7 @@ type Job struct {
 	// that copies has its source as the only one.
 	Nodes []string
 
-	// The following fields are for the store that Target names. They are empty for a directory.
+	// The following fields are for the store that Target names. For a directory, they can only accept that it has no encryption.
 	Settings map[string]string // environment variables that are not secret
 	Secret   string            // name of an existing Secret with the credentials; "": create one with Data
 	Data     map[string][]byte // names: those of bucket.SecretFiles and bucket.SecretVariables
@@ -169,6 +169,7 @@ func (j Job) complete(pod *corev1.PodSpec, archivers Config) error {
 		j.useCredentials(pod)
 	} else {
 		kubeapi.MountDirectory(pod, "target", directory, false)
+		c.Env = append(c.Env, literals(j.Kind.prefix(), j.Settings)...)
 	}
 
 	if archivers.Program != "" {
@@ -274,11 +275,17 @@ func environment(prefix string, settings map[string]string, secret, dir string, 
 			env = append(env, corev1.EnvVar{Name: prefix + file.Variable, Value: dir + file.Name})
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(settings)) {
-		env = append(env, corev1.EnvVar{Name: prefix + name, Value: settings[name]})
-	}
+	env = append(env, literals(prefix, settings)...)
 	for _, name := range bucket.SecretVariables() {
 		env = append(env, kubeapi.FromSecret(prefix+name, secret, name))
+	}
+	return env
+}
+
+// literals returns settings as variables, each with a prefix.
+func literals(prefix string, settings map[string]string) (env []corev1.EnvVar) {
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		env = append(env, corev1.EnvVar{Name: prefix + name, Value: settings[name]})
 	}
 	return env
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/backup/drill"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/retention"
 	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
@@ -267,7 +268,7 @@ func (a *Access) warn(format string, args ...any) {
 // Codes returns the exit codes for errors of archives.
 func Codes() exitcode.Table {
 	return exitcode.Table{
-		{Is: ErrKeepsLess, Code: exitcode.Refused}, // first, because it can wrap the error of a store
+		{Is: retention.ErrKeepsLess, Code: exitcode.Refused}, // first, because it can wrap the error of a store
 		{Is: bucket.ErrURL, Code: exitcode.BadUsage},
 		{Is: bucket.ErrSetting, Code: exitcode.BadUsage},
 		{Is: archive.ErrMoment, Code: exitcode.BadUsage},
@@ -277,7 +278,8 @@ func Codes() exitcode.Table {
 		{Is: archive.ErrAmbiguous, Code: exitcode.Refused},
 		{Is: drill.ErrAuthLost, Code: exitcode.NeedsPerson},
 		{Is: errMissed, Code: exitcode.Integrity},
-		{Is: errSuperseded, Code: exitcode.Refused},
+		{Is: retention.ErrSuperseded, Code: exitcode.Refused},
+		{Is: bucket.ErrLessProtected, Code: exitcode.Refused},
 		{Is: archive.ErrOtherArchive, Code: exitcode.Refused},
 	}
 }

@@ -5,14 +5,15 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/backup/retention"
 )
 
-// Months and years have their greatest length, so that a policy never keeps less than the user expects.
 const (
-	day   = 24 * time.Hour
-	week  = 7 * day
-	month = 31 * day
-	year  = 366 * day
+	day   = retention.Day
+	week  = retention.Week
+	month = retention.Month
+	year  = retention.Year
 
 	longest = 200 * year // a Duration ends after 292 years
 )

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/retention"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -23,7 +24,7 @@ func (p *Policy) beyond(ctx context.Context, access *Access, a *archive.Archive,
 	}
 
 	deleting := *p
-	deleting.GiveUp = []string{lossTimelines}
+	deleting.GiveUp = []string{retention.LossTimelines}
 	command := deleting.AddTo(hint.Archive("prune", a.Bucket.URL()), "").Switch("yes")
 	return &Beyond{ended, command.For(access.hints())}, nil
 }
@@ -36,7 +37,7 @@ func RecordedPolicy(ctx context.Context, a *archive.Archive) (p Policy, byJob bo
 			return p, false, err
 		}
 		if !r.Damaged {
-			return retentionOf(r).policy(), r.Job != "", nil
+			return policyFor(retention.PeriodsOf(r)), r.Job != "", nil
 		}
 	}
 	return p, false, nil

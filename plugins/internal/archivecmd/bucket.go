@@ -23,7 +23,7 @@ func (a *Access) Bucket(ctx context.Context, url string, getenv func(string) str
 }
 
 // WritingVariables returns the environment variables for the fields of Writing.
-func WritingVariables() []string { return []string{sseVariable, sseKeyVariable, limitVariable} }
+func WritingVariables() []string { return []string{SSEVariable, sseKeyVariable, limitVariable} }
 
 // DestinationEnvironment returns the environment with which archive copy opens the destination.
 func DestinationEnvironment(from, to string) func(string) string {

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/retention"
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
@@ -37,13 +37,16 @@ command keeps failing until damage is fixed, or accepted with --accept-damage.
 
 With --keep, copy then deletes from TO what archive prune would delete. Without
 --keep, it deletes nothing. With --keep and --all, it also brings back what was
-pruned in TO, as far as this policy keeps it. If the policy keeps less than the
-one that TO has recorded, copy changes nothing and exits with 6, unless
---give-up names the tiers that lose data.
+pruned in TO, as far as this policy keeps it. If the policy keeps less than TO
+has kept so far, copy still copies, but deletes nothing and exits with 6, unless
+--give-up names the tiers that lose data. A copy without a policy keeps
+everything, so that also applies to a first policy that deletes data.
 
 For settings of TO alone, put TO_ before the name of an environment variable,
 such as TO_AWS_ENDPOINT_URL and TO_AWS_ACCESS_KEY_ID. TO then gets none of the
-credentials of FROM. --sse and --limit-upload apply to TO.`
+credentials of FROM. --sse and --limit-upload apply to TO. If only server-side
+encryption protects FROM, and TO would have a weaker one, copy exits with 6:
+choose the encryption of TO with --sse or TO_ETCDCTL_SSE_C_KEY, or --sse none.`
 }
 
 // CopyExample returns the examples for a program.
@@ -106,10 +109,12 @@ type Copied struct {
 	Uncompared int      `json:"uncompared"`         // number of snapshots of the source whose objects were not compared
 	Missed     int      `json:"missed,omitempty"`   // number of snapshots that the source had pruned before they were copied, although the policy keeps them
 
-	stale string // result of StaleWarning
+	stale    string // result of StaleWarning
+	refusal  error  // why the policy was not applied; nil: it was, or there is none
+	unmarked bool   // the credentials do not allow recording that the copy keeps everything
 }
 
-// Run copies the archive, and prunes the copy if there is a policy. Damage is not an error: see [Copy.Failure].
+// Run copies the archive, and prunes the copy if there is a policy. Damage and a refused policy are not errors: see [Copy.Failure].
 func (c *Copy) Run(ctx context.Context, access *Access) (Copied, error) {
 	source, destination := access.forCopy(c.From, c.To)
 	if err := checkApart(source, destination, c.From, c.To); err != nil {
@@ -129,61 +134,34 @@ func (c *Copy) Run(ctx context.Context, access *Access) (Copied, error) {
 	}
 	to.Key = from.Key
 
-	guard := c.guard(destination, to, c.retype(access.Writing))
-	if _, err := guard.check(ctx); errors.Is(err, errSuperseded) || errors.Is(err, ErrKeepsLess) {
-		return Copied{}, err
-	} else if err != nil {
-		return Copied{}, aboutDestination(c.To, err)
+	r := &copyRun{Copy: c, access: access, from: from, guard: c.guardOfRun(access, to, from)}
+	r.guard.Copy = true
+	r.guard.Source = from
+	if r.refusal = r.guard.Check(ctx); r.refusal != nil && !retention.IsRefusal(r.refusal) {
+		return Copied{}, aboutDestination(c.To, r.refusal)
 	}
 
-	if unencrypted := !from.Key.Encrypts() && !from.NeedsKey(ctx); unencrypted {
-		if err := bucket.ProbeEncryption(ctx, to.Bucket); err != nil {
-			return Copied{}, aboutDestination(c.To, err)
-		}
+	if err := from.CheckProtection(ctx, to.Bucket, destination.encryption() == NoEncryption); err != nil {
+		return Copied{}, c.explainProtection(err, access.Writing)
 	}
 
-	options := archive.CopyOptions{All: c.All, Accept: c.Accept, Progress: access.progress()}
-	if !c.IsZero() {
-		if options.Policy, err = c.at(ctx, from, time.Now()); err != nil {
-			return Copied{}, ExplainKey(ctx, source, from, c.From, err)
-		}
-	}
-
-	done, err := from.Copy(ctx, to, options)
-	var earlier Pruned // what was deleted to make room
-	if isFull(err) && errors.As(err, new(archive.DestinationError)) && !c.IsZero() {
-		if earlier = c.makeRoom(ctx, guard, from); earlier.Size > 0 {
-			done, err = from.Copy(ctx, to, options)
-		}
-	}
+	copied, err := r.copy(ctx)
 	if err != nil {
 		return Copied{}, ExplainKey(ctx, source, from, c.From, c.explain(err))
 	}
+	err = r.prune(ctx, destination, &copied)
+	reportRecord(ctx, access, r.guard)
+	return copied, err
+}
 
-	copied := resultOf(done)
-	copied.All = c.All
-	copied.stale = StaleWarning(c.From, copied.Until)
-	if !done.Sealed {
-		access.warn("warning: without a key, only digests and names were checked, so forged objects would be copied. Give the writing key: --archive-key FILE")
+// explainProtection adds the next commands to the error of CheckProtection.
+func (c *Copy) explainProtection(err error, w Writing) error {
+	if errors.Is(err, bucket.ErrLessProtected) {
+		w.SSE = NoEncryption
+		return output.WithHint(fmt.Errorf("nothing was copied: %w", err), "%s\nto copy without that protection, set %s=none for a scheduled job, or run: %s",
+			EncryptionAdvice(c.To, "add --sse aws:kms or --sse AES256"), toPrefix+SSEVariable, c.retype(w)(c.Policy))
 	}
-
-	if c.IsZero() || done.Revision == 0 {
-		return copied, guard.adopt(ctx)
-	}
-
-	pruned, listErr, err := (&Prune{Policy: c.Policy, Yes: true}).run(ctx, guard, to)
-	if err != nil {
-		return copied, fmt.Errorf("everything was copied, but %s was not pruned: %w", c.To, err)
-	}
-	if listErr != nil {
-		access.warn("warning: the copy was not checked for unfinished uploads: %v", listErr)
-	}
-
-	pruned.Bases = slices.Insert(pruned.Bases, 0, earlier.Bases...)
-	pruned.Thinned = slices.Insert(pruned.Thinned, 0, earlier.Thinned...)
-	pruned.Size += earlier.Size
-	copied.Pruned = &pruned
-	return copied, nil
+	return c.explain(err)
 }
 
 // retype returns the function that writes this command with another policy.
@@ -196,19 +174,6 @@ func (c *Copy) retype(w Writing) Retype {
 
 // isFull reports whether an error means that a disk has no space for an object.
 func isFull(err error) bool { return durable.DiskFull(err) || errors.Is(err, durable.ErrNoSpace) }
-
-// makeRoom prunes a full copy. Usually that is the last step, which a full disk would prevent in every run. The
-// policy counts back from the end of the source, because the end of a full copy does not advance.
-func (c *Copy) makeRoom(ctx context.Context, guard *policyGuard, from *archive.Archive) Pruned {
-	pruned, _, err := (&Prune{Policy: c.Policy, Yes: true}).run(ctx, guard, from)
-	switch {
-	case err == nil && pruned.Size > 0:
-		guard.access.warn("%s was full, so its policy was applied first", c.To)
-	case err != nil && !errors.Is(err, archive.ErrEmpty):
-		guard.warn("%s is full, and was not pruned: %v", c.To, err)
-	}
-	return pruned
-}
 
 // explain adds to an error of the destination that it is about the copy.
 func (c *Copy) explain(err error) error {
@@ -236,14 +201,14 @@ func resultOf(done archive.Copied) Copied {
 // errMissed is returned if the source has pruned data before it was copied.
 var errMissed = errors.New("the copy has a gap")
 
-// Failure returns an error if objects were left out, or came too late. Call it after the result is printed.
+// Failure returns an error if objects were left out or came too late, or if the policy was refused. Call it after the result is printed.
 func (c *Copy) Failure(copied Copied) error {
 	if len(copied.Damaged) == 0 && copied.Missed > 0 {
 		return output.WithHint(fmt.Errorf("%w: %s has pruned %s or their changes before they were copied, although the copy should keep them",
 			errMissed, c.From, output.Count(copied.Missed, "snapshot")), "copy more often, or keep more in the source. The next run does not report this gap again")
 	}
 	if len(copied.Damaged) == 0 {
-		return nil
+		return copied.refusal
 	}
 	// ErrForged only sets the exit code.
 	return output.WithHint(fmt.Errorf("%.0wthe copy is incomplete, because of %s with damaged or missing objects", archive.ErrForged, output.Count(len(copied.Damaged), "place")),
@@ -286,6 +251,9 @@ func (c Copied) Words() string {
 		fmt.Fprintf(&text, "The copy ends at revision %d, %s\n", c.Revision, c.Until.Local().Format("2006-01-02 15:04:05 -07:00"))
 	}
 	text.WriteString(c.stale)
+	if c.unmarked {
+		text.WriteString("It was not recorded that the copy keeps everything: these credentials have no access to policies/\n")
+	}
 
 	n := output.Count(c.Uncompared, "older snapshot")
 	switch {

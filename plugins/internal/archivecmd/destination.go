@@ -99,7 +99,7 @@ func (a *Access) forCopy(from, to string) (source, destination *Access) {
 	source = new(*a)
 	destination = new(*a)
 	source.Writing = Writing{}
-	source.variables = &variables{values: map[string]string{sseVariable: "", sseKeyVariable: ""}}
+	source.variables = &variables{values: map[string]string{SSEVariable: "", sseKeyVariable: ""}}
 
 	own := &variables{values: ownVariables()}
 	kind := bucket.NamesFor(to).Prefix
@@ -110,7 +110,7 @@ func (a *Access) forCopy(from, to string) (source, destination *Access) {
 
 	fromS3 := bucket.NamesFor(from).Prefix == s3Prefix
 	if fromS3 && (kind != s3Prefix || own.hidden != "") { // the keys with which the store encrypts are those of the source
-		for _, name := range []string{sseVariable, sseKeyVariable, CustomerKeyVariable} {
+		for _, name := range []string{SSEVariable, sseKeyVariable, CustomerKeyVariable} {
 			own.setDefault(name, "")
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/retention"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 )
 
@@ -19,9 +20,9 @@ import (
 type Policy struct {
 	Keep, Daily, Weekly, Monthly string
 
-	GiveUp []string // the losses to which the user consents, if the archive has recorded a policy that keeps more
+	GiveUp []string // the losses to which the user consents, if the archive has kept more so far
 
-	given [tiers][]string // all values that each flag was given
+	given [retention.Tiers][]string // all values that each flag was given
 }
 
 // giveUpFlag is the name of the flag for Policy.GiveUp.
@@ -50,10 +51,10 @@ func (f policyFlag) Set(text string) error {
 
 func (p *Policy) flags() []policyFlag {
 	return []policyFlag{
-		{"keep", "keep everything to restore any point in time of the last `TIME`, such as 12h, 7d or 8w", &p.Keep, &p.given[everyMoment]},
-		{"keep-daily", "also keep one snapshot of each day of the last `TIME`, such as 90d, or " + forever, &p.Daily, &p.given[daily]},
-		{"keep-weekly", "also keep one snapshot of each week of the last `TIME`, such as 26w, or " + forever, &p.Weekly, &p.given[weekly]},
-		{"keep-monthly", "also keep one snapshot of each month of the last `TIME`, such as 2y, or " + forever, &p.Monthly, &p.given[monthly]},
+		{"keep", "keep everything to restore any point in time of the last `TIME`, such as 12h, 7d or 8w", &p.Keep, &p.given[retention.EveryMoment]},
+		{"keep-daily", "also keep one snapshot of each day of the last `TIME`, such as 90d, or " + forever, &p.Daily, &p.given[retention.Daily]},
+		{"keep-weekly", "also keep one snapshot of each week of the last `TIME`, such as 26w, or " + forever, &p.Weekly, &p.given[retention.Weekly]},
+		{"keep-monthly", "also keep one snapshot of each month of the last `TIME`, such as 2y, or " + forever, &p.Monthly, &p.given[retention.Monthly]},
 	}
 }
 
@@ -70,7 +71,7 @@ func (p *Policy) AddFlags(fs *pflag.FlagSet) {
 	for _, f := range p.flags() {
 		fs.Var(f, f.name, f.usage)
 	}
-	fs.StringSliceVar(&p.GiveUp, giveUpFlag, nil, "keep less of these `TIERS` than the recorded policy: "+strings.Join(losses(), ", "))
+	fs.StringSliceVar(&p.GiveUp, giveUpFlag, nil, "keep less of these `TIERS` than before: "+strings.Join(retention.Losses(), ", "))
 }
 
 // IsZero reports whether none of the flags was given.
@@ -115,16 +116,16 @@ func (p *Policy) Validate() error {
 		return errors.New("--keep is missing: give the period that you want to be able to restore, such as 7d")
 	}
 
-	keeps := p.retention()
+	keeps := p.periods()
 	for tier, f := range p.flags() {
-		if tier != everyMoment && f.isSet() && keeps[tier] <= keeps[everyMoment] {
+		if tier != retention.EveryMoment && f.isSet() && keeps[tier] <= keeps[retention.EveryMoment] {
 			return fmt.Errorf("--%s %s keeps nothing, because it is not longer than --keep %s: give a time in days, weeks or years, such as 90d, 26w or 2y", f.name, *f.value, p.Keep)
 		}
 	}
 
 	for _, loss := range p.GiveUp {
-		if !slices.Contains(losses(), loss) {
-			return fmt.Errorf("--%s takes %s, not %q", giveUpFlag, strings.Join(losses(), ", "), loss)
+		if !slices.Contains(retention.Losses(), loss) {
+			return fmt.Errorf("--%s takes %s, not %q", giveUpFlag, strings.Join(retention.Losses(), ", "), loss)
 		}
 	}
 	return nil
@@ -133,7 +134,7 @@ func (p *Policy) Validate() error {
 // ValidateGiven is Validate for flags that Inherit will complete.
 func (p *Policy) ValidateGiven() error {
 	complete := *p
-	if !p.flags()[everyMoment].isSet() {
+	if !p.flags()[retention.EveryMoment].isSet() {
 		complete.Keep = "1s"
 	}
 	return complete.Validate()
@@ -146,16 +147,16 @@ func (p *Policy) Inherit(installed Policy) {
 	for tier, f := range p.flags() {
 		switch {
 		case f.isSet():
-		case tier == everyMoment:
+		case tier == retention.EveryMoment:
 			*f.value = *theirs[tier].value
-		case !slices.Contains(p.GiveUp, losses()[tier]) && installed.retention()[tier] > p.retention()[everyMoment]:
+		case !slices.Contains(p.GiveUp, retention.Losses()[tier]) && installed.periods()[tier] > p.periods()[retention.EveryMoment]:
 			*f.value = *theirs[tier].value
 		}
 	}
 }
 
 // GivesUpTimelines reports whether the run also deletes the ends of earlier timelines.
-func (p *Policy) GivesUpTimelines() bool { return slices.Contains(p.GiveUp, lossTimelines) }
+func (p *Policy) GivesUpTimelines() bool { return slices.Contains(p.GiveUp, retention.LossTimelines) }
 
 // likeMonths matches the durations of Go in which other backup programs read m as months.
 var likeMonths = regexp.MustCompile(`(?i)^\s*\+?([\d.]+)m([\d.]+h)?\s*$`)
@@ -166,7 +167,7 @@ func (f policyFlag) validate(tier int) error {
 	text := *f.value
 	forms := "a time such as 90d, 26w, 6mo or 2y, or " + forever
 	instead := "give " + forms + ". To keep no such snapshots, omit the flag"
-	if tier == everyMoment {
+	if tier == retention.EveryMoment {
 		forms = "a time such as 12h, 7d, 8w or 6mo"
 		instead = "give " + forms + ", or 1s for the least. To keep everything, use no policy"
 	}
@@ -180,7 +181,7 @@ func (f policyFlag) validate(tier int) error {
 		return fmt.Errorf("has several values, %q: give one", *f.given)
 	case strings.TrimSpace(text) == "":
 		return fmt.Errorf("is empty, perhaps because a variable is not set: %s", instead)
-	case tier != everyMoment && isForever(text):
+	case tier != retention.EveryMoment && isForever(text):
 		return nil
 	case valid && age < time.Second:
 		return fmt.Errorf("%s could mean nothing or unlimited: %s", text, instead)
@@ -195,30 +196,21 @@ func (f policyFlag) validate(tier int) error {
 // at returns what the flags keep of an archive, counted back from its end or from now, whichever is earlier. The flags
 // must be valid.
 func (p *Policy) at(ctx context.Context, a *archive.Archive, now time.Time) (archive.Policy, error) {
-	start, err := a.RetentionStart(ctx, now)
-	since := func(text string) time.Time {
-		age, ok := Age(text)
-		switch {
-		case isForever(text):
-			return time.Unix(0, 0)
-		case !ok:
-			return time.Time{}
-		}
-		return start.Add(-age)
-	}
-	return archive.Policy{Since: since(p.Keep), Daily: since(p.Daily), Weekly: since(p.Weekly), Monthly: since(p.Monthly), Ended: p.GivesUpTimelines(), Now: now}, err
+	policy, err := p.periods().At(ctx, a, now)
+	policy.Ended = p.GivesUpTimelines()
+	return policy, err
 }
 
-// retention returns the meaning of the flags. They must be valid.
-func (p *Policy) retention() (r retention) {
+// periods returns the meaning of the flags. They must be valid.
+func (p *Policy) periods() (r retention.Periods) {
 	if p.IsZero() {
-		return retention{everyMoment: endless}
+		return retention.Everything()
 	}
 	for tier, f := range p.flags() {
 		age, _ := Age(*f.value)
-		r[tier] = seconds(age)
+		r[tier] = retention.Seconds(age)
 		if isForever(*f.value) {
-			r[tier] = endless
+			r[tier] = retention.Endless
 		}
 	}
 	return r
@@ -226,9 +218,9 @@ func (p *Policy) retention() (r retention) {
 
 // Redundant describes the valid flags that have no effect.
 func (p *Policy) Redundant() (all []string) {
-	keeps := p.retention()
+	keeps := p.periods()
 	for tier, f := range p.flags() {
-		if tier > daily && f.isSet() && keeps[daily] > 0 && keeps.finerKeeps(tier, keeps[tier]) {
+		if tier > retention.Daily && f.isSet() && keeps[retention.Daily] > 0 && keeps.FinerKeeps(tier, keeps[tier]) {
 			all = append(all, fmt.Sprintf("--%s %s has no effect, because --keep-daily keeps these snapshots, too", f.name, *f.value))
 		}
 	}

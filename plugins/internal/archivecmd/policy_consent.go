@@ -1,78 +1,99 @@
 package archivecmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"os"
 
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/retention"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
-// ErrKeepsLess is returned if a policy keeps less than the previous one, or may do so, and the user has not consented.
-var ErrKeepsLess = errors.New("keeps less")
-
 // Retype returns the command of the user with another policy.
 type Retype func(Policy) hint.Command
 
-// previousPolicy is what is known about the policy that a new one replaces.
-type previousPolicy struct {
-	of      string     // what has the policy, for messages
-	keeps   *retention // the last one that is known; nil: none
-	unknown error      // why there may be a later one, which is not known; nil: there is none
+// Guard returns the guard that decides whether the flags may delete data of an archive.
+func (p *Policy) Guard(a *archive.Archive) *retention.Guard {
+	return &retention.Guard{Archive: a, Keeps: p.periods(), GiveUp: p.GiveUp}
 }
 
-// consentTo returns ErrKeepsLess unless the flags keep all that the previous policy keeps, or name each loss in --give-up.
-func (p *Policy) consentTo(previous previousPolicy, retype Retype) error {
-	keeps := p.retention()
-	if !keeps.deletes() {
-		return nil
+// guardOfRun returns the guard for a run of this process, after it has warned of flags without an effect.
+func (p *Policy) guardOfRun(access *Access, a, endOf *archive.Archive) *retention.Guard {
+	for _, text := range p.Redundant() {
+		access.warn("warning: %s", text)
 	}
+	g := p.Guard(a)
+	g.Job = archive.JobID(os.Getenv(archive.JobVariable))
+	g.EndOf = endOf
+	return g
+}
 
-	var needed []string
-	if previous.keeps != nil {
-		needed = keeps.lossesFrom(*previous.keeps)
+// reportRecord warns if the policy of a run was not recorded, unless that record is optional.
+func reportRecord(ctx context.Context, access *Access, g *retention.Guard) {
+	if g.NotRecorded != nil && ctx.Err() == nil && !g.RecordIsOptional() {
+		access.warn("warning: the policy was not recorded in the directory policies/, so a later policy is not compared with it: %v", g.NotRecorded)
 	}
-	if previous.unknown != nil {
-		needed = append(needed, lossUnknown)
-	}
-	if !slices.ContainsFunc(needed, func(loss string) bool { return !slices.Contains(p.GiveUp, loss) }) {
+}
+
+// CheckAgainst returns retention.ErrKeepsLess if the flags keep less than the policy of an installed job without the
+// user's consent. job names it in the message.
+func (p *Policy) CheckAgainst(installed Policy, job string) error {
+	if installed.IsZero() { // only the archive shows whether a first policy deletes anything, so the job checks that
 		return nil
+	}
+	return retention.Previous{Of: job, Keeps: new(installed.periods())}.Consent(p.periods(), p.GiveUp)
+}
+
+// NothingChanged is the outcome for Explain if a command has stopped before its first change.
+const NothingChanged = "nothing was changed"
+
+// Explain adds the outcome of the command and the next commands to the refusal of a guard. It returns other errors unchanged.
+func (p *Policy) Explain(err error, outcome string, retype Retype) error {
+	if !retention.IsRefusal(err) {
+		return err
+	}
+	err = fmt.Errorf("%s: %w", outcome, err)
+	refusal, is := errors.AsType[*retention.Refusal](err)
+	if !is {
+		return err
 	}
 
 	consenting := *p
-	consenting.GiveUp = needed
-	if previous.unknown != nil {
-		err := fmt.Errorf("nothing was changed: it is not known whether this policy %w than that of %s: %w", ErrKeepsLess, previous.of, previous.unknown)
+	consenting.GiveUp = refusal.Needed
+	if refusal.Unknown != nil {
 		return output.WithHint(err, "%s\nif this is the whole policy that you want: %s",
-			hint.AdviceOf(previous.unknown).Or(hint.Advise("check the URL, and that the credentials can read the directory policies/")), retype(consenting))
+			hint.AdviceOf(refusal.Unknown).Or(hint.Advise("check the URL, and that the credentials can read the directory policies/")), retype(consenting))
+	}
+	return output.WithHint(err, "%s\nto give up older %s: %s", adviceToStay(refusal, retype), notation.List(lossWords(refusal.Needed)), retype(consenting))
+}
+
+// adviceToStay returns how the user avoids the losses of a refused policy.
+func adviceToStay(r *retention.Refusal, retype Retype) hint.Advice {
+	switch {
+	case r.Keeps == nil || !r.Keeps.Deletes() || len(r.New.LossesFrom(*r.Keeps)) == 0:
+		return hint.Advise("to keep everything, use no policy")
+	case !r.Copy:
+		return hint.Advise("to keep the current policy: %s", retype(policyFor(*r.Keeps)))
 	}
 
-	err := fmt.Errorf("nothing was changed: this policy %w than that of %s. It keeps %s; the current one keeps %s", ErrKeepsLess, previous.of, keeps, previous.keeps)
-	stay := hint.Advise("to keep everything, use no policy")
-	if previous.keeps.deletes() {
-		stay = hint.Advise("to keep the current policy: %s", retype(previous.keeps.policy()))
+	source := policyFor(*r.Keeps)
+	if r.LosesAnyway {
+		source.GiveUp = r.Keeps.LossesFrom(retention.Everything())
 	}
-	return output.WithHint(err, "%s\nto give up older %s: %s", stay, notation.List(lossWords(needed)), retype(consenting))
+	return hint.Advise("to keep everything, use no policy. To keep only what the source keeps: %s", retype(source))
 }
 
 // lossWords returns the data that the tiers with these names keep, for a message.
 func lossWords(names []string) (words []string) {
 	for _, name := range names {
-		if name != losses()[everyMoment] {
+		if name != retention.Losses()[retention.EveryMoment] {
 			name += " snapshots"
 		}
 		words = append(words, name)
 	}
 	return words
-}
-
-// CheckAgainst returns ErrKeepsLess if the flags keep less than the policy of an installed job without the user's
-// consent. job names it in the message.
-func (p *Policy) CheckAgainst(installed Policy, job string, retype Retype) error {
-	if installed.IsZero() { // a first policy gives up no other
-		return nil
-	}
-	return p.consentTo(previousPolicy{of: job, keeps: new(installed.retention())}, retype)
 }

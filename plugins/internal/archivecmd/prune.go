@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/retention"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -35,7 +36,9 @@ from the end of the archive, or from now if that is earlier.
 
 The archive records its policy. If the flags keep less than that, or the record
 cannot be read, prune deletes nothing and exits with 6. To shorten a policy,
-name the tiers that lose data in --give-up, once. --yes does not imply that.
+name the tiers that lose data in --give-up, once. --yes does not imply that. A
+copy without a policy keeps everything, so its first policy needs --give-up,
+too, if it deletes data or keeps less than the policy of the source.
 
 Give a key of the archive; the writing key is enough. prune authenticates its
 records with it, so that readers do not report the deleted objects as lost. Use
@@ -83,21 +86,23 @@ func (p *Prune) Run(ctx context.Context, access *Access, url string) (pruned Pru
 		return pruned, nil, err
 	}
 	retype := func(other Policy) hint.Command { return other.AddTo(hint.Archive("prune", url), "").When(p.Yes, "yes") }
-	return p.run(ctx, p.guard(access, a, retype), a)
+	guard := p.guardOfRun(access, a, a)
+	pruned, listErr, err = p.run(ctx, access, guard, a)
+	reportRecord(ctx, access, guard)
+	return pruned, listErr, p.Explain(err, NothingChanged, retype)
 }
 
 // run is Run for the archive of a guard, which is open for writing. The policy counts back from the end of another
 // archive, or of the same one.
-func (p *Prune) run(ctx context.Context, guard *policyGuard, endOf *archive.Archive) (pruned Pruned, listErr, err error) {
-	access := guard.access
-	a := guard.archive
+func (p *Prune) run(ctx context.Context, access *Access, guard *retention.Guard, endOf *archive.Archive) (pruned Pruned, listErr, err error) {
+	a := guard.Archive
 	now := time.Now()
 	progress := access.progress()
 
 	a.Admit(ctx) // the records of what is deleted need the secret of the archive
 	keyErr := a.CheckKey(ctx)
 	keyless := errors.Is(keyErr, archive.ErrKey) && !a.Key.Encrypts()
-	if errors.Is(keyErr, archive.ErrKey) && !keyless && guard.needsNoKey(ctx) {
+	if errors.Is(keyErr, archive.ErrKey) && !keyless && needsNoKey(ctx, guard) {
 		a.Key = archive.Key{}
 	} else if keyErr != nil && !keyless {
 		return pruned, nil, fmt.Errorf("nothing was deleted from %s: %w", a.Bucket.URL(), keyErr)
@@ -115,20 +120,20 @@ func (p *Prune) run(ctx context.Context, guard *policyGuard, endOf *archive.Arch
 		err = a.CheckRecords(ctx, plan)
 	}
 	if err == nil {
-		err = p.comparePolicy(ctx, guard, keyless)
+		err = p.comparePolicy(ctx, access, guard, keyless)
 	}
 
 	if err == nil && p.Yes {
 		plan, err = a.Prune(ctx, plan, progress)
 	}
-	if err == nil && guard.postponed {
-		err = guard.adopt(ctx)
+	if err == nil && isFull(guard.NotRecorded) { // there may be space now
+		err = guard.Adopt(ctx)
 	}
 	if err != nil {
 		return pruned, nil, err
 	}
 
-	pruned = Pruned{Deleted: p.Yes, Bases: []PrunedBase{}, Size: plan.Size(), Since: policy.Since, unrecorded: guard.unrecorded}
+	pruned = Pruned{Deleted: p.Yes, Bases: []PrunedBase{}, Size: plan.Size(), Since: policy.Since, unrecorded: guard.RecordIsOptional()}
 	for _, f := range plan.Delete {
 		pruned.Bases = append(pruned.Bases, PrunedBase{f.Line, f.Name, f.Revision, f.Taken, f.Size})
 	}
@@ -159,23 +164,19 @@ func (p *Prune) run(ctx context.Context, guard *policyGuard, endOf *archive.Arch
 
 // needsNoKey reports whether the archive is not encrypted, and has recorded the policy of the run. A needless key may
 // mean that the URL is wrong, but an archive's own policy does it no harm.
-func (g *policyGuard) needsNoKey(ctx context.Context) bool {
-	keyless := &policyGuard{archive: &archive.Archive{Bucket: g.archive.Bucket}}
-	if keyless.archive.CheckKey(ctx) != nil {
-		return false
-	}
-	h, err := keyless.readHistory(ctx)
-	return err == nil && h.has(g.keeps)
+func needsNoKey(ctx context.Context, guard *retention.Guard) bool {
+	keyless := &archive.Archive{Bucket: guard.Archive.Bucket}
+	return keyless.CheckKey(ctx) == nil && retention.IsRecorded(ctx, keyless, guard.Keeps)
 }
 
 // comparePolicy compares the policy with the last one. It records the policy if the run applies it to the whole archive.
-func (p *Prune) comparePolicy(ctx context.Context, guard *policyGuard, keyless bool) error {
-	if !keyless && p.Yes && guard.archive.Line == "" {
-		return guard.adopt(ctx)
+func (p *Prune) comparePolicy(ctx context.Context, access *Access, guard *retention.Guard, keyless bool) error {
+	if !keyless && p.Yes && guard.Archive.Line == "" {
+		return guard.Adopt(ctx)
 	}
-	_, err := guard.check(ctx)
+	err := guard.Check(ctx)
 	if err == nil && keyless {
-		guard.warn("without a key, prune cannot record its policy or what it deletes. Give the writing key: --archive-key FILE")
+		access.warn("warning: without a key, prune cannot record its policy or what it deletes. Give the writing key: --archive-key FILE")
 	}
 	return err
 }

@@ -6,15 +6,16 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/etcd-restore/etcd-restore/pkg/backup/retention"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
-func retentionFor(t *testing.T, flags string) retention {
+func retentionFor(t *testing.T, flags string) retention.Periods {
 	t.Helper()
 	p, fs := &Policy{}, pflag.NewFlagSet("", pflag.ContinueOnError)
 	p.AddFlags(fs)
 	kit.Must(t, fs.Parse(strings.Fields(flags)))
-	return p.retention()
+	return p.periods()
 }
 
 // TestKeepsLess also checks that the flags in the refusal mean the earlier policy.
@@ -36,8 +37,8 @@ func TestKeepsLess(t *testing.T) {
 		{"--keep 1d --keep-monthly forever", "--keep 1d --keep-daily forever", false},
 	} {
 		before := retentionFor(t, tc.before)
-		printed := before.policy()
-		if retentionFor(t, tc.now).keepsLess(before) != tc.less || printed.retention() != before {
+		printed := policyFor(before)
+		if (len(retentionFor(t, tc.now).LossesFrom(before)) > 0) != tc.less || printed.periods() != before {
 			t.Errorf("%+v: %s", tc, printed.Args())
 		}
 	}
@@ -47,7 +48,7 @@ func TestKeepsLess(t *testing.T) {
 func TestRecordedByEarlierRelease(t *testing.T) {
 	t.Parallel()
 	for flags, want := range map[string]string{"--keep 6m": "--keep=6min", "--keep 0 --keep-daily 2d": "--keep=1s --keep-daily=2d"} {
-		printed := retentionFor(t, flags).policy()
+		printed := policyFor(retentionFor(t, flags))
 		if got := strings.Join(printed.Args(), " "); got != want || printed.Validate() != nil {
 			t.Errorf("%s: %s, %v", flags, got, printed.Validate())
 		}

@@ -29,7 +29,8 @@ type Writing struct {
 }
 
 const (
-	sseVariable     = "ETCDCTL_SSE"
+	// SSEVariable is the environment variable for --sse.
+	SSEVariable     = "ETCDCTL_SSE"
 	sseKeyVariable  = "ETCDCTL_SSE_KMS_KEY_ID"
 	limitVariable   = "ETCDCTL_LIMIT_UPLOAD"
 	customerKeyName = "sse-c-key"
@@ -40,7 +41,7 @@ const (
 
 // AddFlags adds the flags to fs.
 func (w *Writing) AddFlags(fs *pflag.FlagSet) {
-	fs.StringVar(&w.SSE, "sse", "", "S3 server-side encryption: `AES256` or aws:kms (default: $"+sseVariable+")")
+	fs.StringVar(&w.SSE, "sse", "", "S3 server-side encryption: `AES256`, aws:kms or "+NoEncryption+" (default: $"+SSEVariable+")")
 	fs.StringVar(&w.SSEKeyID, "sse-kms-key-id", "", "`ID` of the key for --sse aws:kms (default: $"+sseKeyVariable+")")
 	fs.StringVar(&w.LimitUpload, "limit-upload", "", "maximum KiB per second for snapshots, or a `RATE` such as 2MiB; changes are never delayed, and snapshots get the rest (default: $"+limitVariable+")")
 }
@@ -48,7 +49,7 @@ func (w *Writing) AddFlags(fs *pflag.FlagSet) {
 // Arguments returns the flags with which another archiver uses the same settings.
 func (w *Writing) Arguments() (args []string) {
 	for _, f := range []struct{ flag, value string }{
-		{"--sse", cmp.Or(w.SSE, os.Getenv(sseVariable))},
+		{"--sse", cmp.Or(w.SSE, os.Getenv(SSEVariable))},
 		{"--sse-kms-key-id", cmp.Or(w.SSEKeyID, os.Getenv(sseKeyVariable))},
 		{"--limit-upload", cmp.Or(w.LimitUpload, os.Getenv(limitVariable))},
 	} {
@@ -59,6 +60,20 @@ func (w *Writing) Arguments() (args []string) {
 	return args
 }
 
+// NoEncryption is the value of --sse with which the user accepts a copy that is less protected than its source.
+const NoEncryption = "none"
+
+// encryption returns the value of --sse, or of its variable.
+func (a *Access) encryption() string { return cmp.Or(a.SSE, a.getenv(SSEVariable)) }
+
+// EncryptionAdvice returns how the user gives the copy at url an encryption. sse says how to set that of --sse.
+func EncryptionAdvice(url, sse string) string {
+	if bucket.NamesFor(url).Prefix != s3Prefix {
+		return "only S3 object storage has that encryption: copy to such a bucket, or use an archive with a key"
+	}
+	return "set " + toPrefix + CustomerKeyVariable + " to the file with a key for the copy, or " + sse
+}
+
 // store returns the settings for the S3 store at a URL: those of the AWS CLI, and the flags.
 func (a *Access) store(url string) (o bucket.S3Options, err error) {
 	directory, err := bucket.Directory(url)
@@ -66,15 +81,17 @@ func (a *Access) store(url string) (o bucket.S3Options, err error) {
 		return o, err
 	}
 	if directory != "" {
-		if a.Writing != (Writing{}) {
+		if a.Writing != (Writing{}) && a.Writing != (Writing{SSE: NoEncryption}) {
 			return o, exitcode.Usage(fmt.Errorf("--sse and --limit-upload are for S3 object storage, but %s is a directory", url))
 		}
 		return o, a.checkSetting(directory)
 	}
 
 	o.Getenv = a.getenv
-	o.Encryption.Kind = cmp.Or(a.SSE, a.getenv(sseVariable))
-	o.Encryption.KeyID = cmp.Or(a.SSEKeyID, a.getenv(sseKeyVariable))
+	if kind := a.encryption(); kind != NoEncryption {
+		o.Encryption.Kind = kind
+		o.Encryption.KeyID = cmp.Or(a.SSEKeyID, a.getenv(sseKeyVariable))
+	}
 	o.Unencrypted = func() {
 		a.warn("warning: the object storage ignores the request to encrypt: at most, objects in %s are encrypted with the key of the archive", url)
 	}

@@ -55,7 +55,7 @@ func TestCustomerKey(t *testing.T) {
 //
 // Not parallel: it changes the environment.
 func TestWriting(t *testing.T) {
-	t.Setenv(sseVariable, "AES256")
+	t.Setenv(SSEVariable, "AES256")
 	t.Setenv(limitVariable, "500")
 	a := Access{Writing: Writing{SSE: "aws:kms", SSEKeyID: "mine"}}
 	if got, want := a.Arguments(), []string{"--sse", "aws:kms", "--sse-kms-key-id", "mine", "--limit-upload", "500"}; !slices.Equal(got, want) {

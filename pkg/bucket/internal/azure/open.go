@@ -22,7 +22,7 @@ const scheme = "azure://"
 // Driver returns the driver for Azure Blob Storage.
 func Driver() store.Driver {
 	return store.Driver{
-		Scheme: scheme, Form: scheme + "CONTAINER/PREFIX", Suggest: suggest,
+		Scheme: scheme, Form: scheme + "CONTAINER/PREFIX", Suggest: suggest, Always: store.StoreKey,
 		Open: func(ctx context.Context, url string, o store.Options) (store.Bucket, error) {
 			b, err := prepare(url, o)
 			if err != nil {

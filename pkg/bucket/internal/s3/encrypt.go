@@ -74,16 +74,30 @@ func (b *bucket) checkEncryption(ctx context.Context, name string) {
 
 // isPlain reports whether the store has not encrypted an object.
 func (b *bucket) isPlain(ctx context.Context, name string) (bool, error) {
+	protection, err := b.ProtectionOf(ctx, name)
+	return err == nil && protection == store.Plain, err
+}
+
+// Requested implements store.Protector.
+func (b *bucket) Requested() store.Protection {
+	if b.encryption == nil {
+		return store.Plain
+	}
+	return map[encrypt.Type]store.Protection{encrypt.S3: store.StoreKey, encrypt.KMS: store.KMSKey, encrypt.SSEC: store.CustomerKey}[b.encryption.Type()]
+}
+
+// ProtectionOf implements store.Protector.
+func (b *bucket) ProtectionOf(ctx context.Context, name string) (store.Protection, error) {
 	object, err := b.client.StatObject(ctx, b.name, b.prefix+name, minio.StatObjectOptions{ServerSideEncryption: b.encryption})
 	if err != nil {
-		return false, b.explain(ctx, name, err)
+		return store.Plain, b.explain(ctx, name, err)
 	}
 	for header := range object.Metadata {
-		if strings.HasPrefix(header, "X-Amz-Server-Side-Encryption") {
-			return false, nil
+		if strings.HasPrefix(header, encrypt.SseGenericHeader+"-Customer") {
+			return store.CustomerKey, nil
 		}
 	}
-	return true, nil
+	return store.Encryption{Kind: object.Metadata.Get(encrypt.SseGenericHeader)}.Protection(), nil
 }
 
 // ProbeEncryption implements store.EncryptionProber.

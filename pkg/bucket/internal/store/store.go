@@ -77,6 +77,9 @@ func (e Entry) Folder() bool { return strings.HasSuffix(e.Name, "/") }
 type Driver struct {
 	Scheme string // with which its URLs begin, such as "s3://"
 	Form   string // of its URLs, such as "s3://BUCKET/PREFIX"
+
+	Always Protection // the encryption that every object has, without a request
+
 	// Suggest returns an error with the right URL if other programs use this one for such a store, and else nil. It
 	// may be nil.
 	Suggest func(url string) error

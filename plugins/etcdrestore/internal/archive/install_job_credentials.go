@@ -3,7 +3,6 @@ package archive
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
 	"fmt"
 	"maps"
 	"os"
@@ -126,11 +125,6 @@ func (p *jobPlan) useSettings(getenv func(string) string, archivers archivepods.
 	if p.job.Kind != archivepods.CopyJob {
 		return nil
 	}
-	for _, name := range archivecmd.WritingVariables() {
-		if value := getenv(name); value != "" {
-			p.job.Settings[name] = value
-		}
-	}
 
 	differs := func(name string) bool { return p.job.Settings[name] != archivers.Settings[name] }
 	if overlap(p.job.To, p.job.URL) && !slices.ContainsFunc(bucket.NamesFor(target).Endpoint, differs) {
@@ -164,12 +158,6 @@ func (p *jobPlan) useVariables(ctx context.Context, getenv func(string) string, 
 	for name, value := range identity.Variables {
 		p.job.Data[name] = []byte(value)
 	}
-
-	if file := getenv(archivecmd.CustomerKeyVariable); file != "" && p.job.Kind == archivepods.CopyJob {
-		key, err := (&archivecmd.Access{CustomerKeyFile: file}).CustomerKey()
-		p.job.Data[archivecmd.CustomerKeyVariable] = []byte(base64.StdEncoding.EncodeToString(key))
-		return err
-	}
 	return nil
 }
 
@@ -178,7 +166,7 @@ func (p *jobPlan) keepCredentials(archivers archivepods.Config) {
 	p.kept = true
 	p.job.Settings = maps.Clone(p.before.Settings)
 	p.job.Secret = p.before.Secret
-	p.job.Data = p.before.Data
+	p.job.Data = maps.Clone(p.before.Data)
 	for name, value := range archivers.Settings {
 		if p.job.Kind == archivepods.PruneJob && !selectsIdentity(archivers.URL, name) {
 			p.job.Settings[name] = value

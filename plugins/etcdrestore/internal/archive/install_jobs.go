@@ -59,7 +59,7 @@ func (o *ArchiveInstallOptions) describeJobs(ctx context.Context, cluster *archi
 	return plans, o.validatePolicies(plans)
 }
 
-// equipJobs sets the credentials of the jobs.
+// equipJobs sets the credentials of the jobs, and the encryption of the copy.
 func equipJobs(ctx context.Context, plans []*jobPlan, cfg archivepods.Config) error {
 	for _, p := range plans {
 		if p.job == nil {
@@ -67,6 +67,15 @@ func equipJobs(ctx context.Context, plans []*jobPlan, cfg archivepods.Config) er
 		}
 		if err := p.useCredentials(ctx, cfg); err != nil {
 			return exitcode.Usage(err)
+		}
+		if p.job.Kind != archivepods.CopyJob {
+			continue
+		}
+		if err := p.useEncryption(cfg); err != nil {
+			return exitcode.Usage(err)
+		}
+		if err := p.protectCopy(cfg); err != nil {
+			return err
 		}
 	}
 	return nil

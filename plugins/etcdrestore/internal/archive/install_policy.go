@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/retention"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
@@ -66,11 +67,11 @@ func (o *ArchiveInstallOptions) checkConsent(ctx context.Context, in *installati
 	recorded := false
 	targets, _ := o.openTargets(limited, in, p, *p.job) // without access, the installed job has the previous policy
 	for _, a := range targets {
-		has, err := p.flags.policy.CheckInstall(limited, a, o.retype(p.flags))
-		if errors.Is(err, archivecmd.ErrKeepsLess) {
-			return err
+		guard := p.guard(limited, a)
+		if err := guard.Check(limited); retention.IsRefusal(err) {
+			return o.explainRefusal(p, err)
 		}
-		recorded = recorded || has
+		recorded = recorded || guard.HasRecord()
 	}
 
 	sameTarget := p.before != nil && archivepods.NormalURL(p.before.Target()) == archivepods.NormalURL(p.job.Target())
@@ -81,7 +82,20 @@ func (o *ArchiveInstallOptions) checkConsent(ctx context.Context, in *installati
 	if err != nil {
 		return nil //nolint:nilerr // a job with unknown flags has not applied any policy
 	}
-	return p.flags.policy.CheckAgainst(installed, "the CronJob "+p.job.Kind.Name(), o.retype(p.flags))
+	return o.explainRefusal(p, p.flags.policy.CheckAgainst(installed, "the CronJob "+p.job.Kind.Name()))
+}
+
+// guard returns the guard for the given policy in one of the archives that the job changes.
+func (p *jobPlan) guard(ctx context.Context, a *archive.Archive) *retention.Guard {
+	a.Admit(ctx)
+	guard := p.flags.policy.Guard(a)
+	guard.Copy = p.flags.kind == archivepods.CopyJob
+	return guard
+}
+
+// explainRefusal adds the next commands to the refusal of a job's policy. It returns other errors unchanged.
+func (o *ArchiveInstallOptions) explainRefusal(p *jobPlan, err error) error {
+	return p.flags.policy.Explain(err, archivecmd.NothingChanged, o.retype(p.flags))
 }
 
 // retype returns the function that writes this command with another policy for one job.
@@ -121,7 +135,7 @@ func (o *ArchiveInstallOptions) recordPolicy(ctx context.Context, in *installati
 	targets, err := o.openTargets(ctx, in, p, job)
 	for _, a := range targets {
 		var failed error
-		id, failed = p.flags.policy.Install(ctx, a, id, o.retype(p.flags))
+		id, failed = p.guard(ctx, a).Install(ctx, id)
 		err = errors.Join(err, failed)
 	}
 	if p.job != nil {
@@ -133,8 +147,8 @@ func (o *ArchiveInstallOptions) recordPolicy(ctx context.Context, in *installati
 	case err == nil && p.job != nil:
 		p.job.GiveUp = nil
 	case err == nil:
-	case errors.Is(err, archivecmd.ErrKeepsLess): // the record has changed since checkConsent
-		return err
+	case retention.IsRefusal(err): // the record has changed since checkConsent
+		return o.explainRefusal(p, err)
 	case endsPruning:
 		o.Say("warning: if a restore brings the CronJob back, it prunes again, because its removal was not recorded in %s: %v", job.Target(), err)
 	case job.Deletes() || previousJobDeletes:
