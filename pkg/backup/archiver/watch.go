@@ -82,8 +82,10 @@ const watchID = 1
 
 // create starts a watch at the last known revision, not at the next one. If this next one is the compacted
 // revision, etcd accepts the watch, but some servers omit its deletes.
+//
+// It requests no fragments, because etcd needs minutes to split a revision with many thousand events.
 func (e *events) create() error {
-	everything := &pb.WatchCreateRequest{WatchId: watchID, Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: e.after, Fragment: true}
+	everything := &pb.WatchCreateRequest{WatchId: watchID, Key: []byte{0}, RangeEnd: []byte{0}, StartRevision: e.after}
 	return e.stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: everything}})
 }
 
@@ -200,9 +202,6 @@ func (e *events) read(ctx context.Context, out chan<- transaction) error {
 			}
 		}
 
-		if resp.GetFragment() { // only a fragment can end in the middle of a revision
-			continue
-		}
 		if err := errors.Join(send(), e.renew()); err != nil {
 			return err
 		}
