@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
 )
 
@@ -51,29 +52,6 @@ type keyCount struct {
 	keys     int64
 	revision int64
 	time     time.Time
-}
-
-// A state has lost nearly all keys if it has less than one of these parts of them left. The part depends on
-// how the keys were lost: a namespace, whose keys are deleted one by one, can be most of a cluster.
-const (
-	half  = 2  // another timeline has begun
-	third = 3  // the keys were deleted in a few transactions
-	tenth = 10 // the keys were deleted in many transactions
-)
-
-// lostNearlyAll reports whether so few keys are left that the user probably wants an earlier state. A small
-// cluster may shrink slowly: if the keys were deleted in many transactions, more of them must be missing. Depending on
-// part, a half to nine tenths of the keys must be missing. A restore then refuses the newest state.
-func lostNearlyAll(before, now, part int64) bool {
-	now = max(0, now) // a tally is too low if keys of the base have lost their lease
-	lost := before - now
-	few := int64(25)
-	if part != tenth {
-		few = 9
-	}
-	mostLost := lost >= few && now*tenth <= before
-	manyLost := lost >= 400 && now*part < before
-	return mostLost || manyLost
 }
 
 // tally counts the keys through all changes, and remembers the last state before most of them were deleted.
@@ -145,18 +123,18 @@ func (t *tally) add(revision int64, at time.Time, change turnover) {
 	}
 }
 
-// before returns the last state before keys were lost, and the part that applies to this loss.
-func (t *tally) before() (keyCount, int64) {
+// before returns the last state before keys were lost, and how they were lost.
+func (t *tally) before() (keyCount, soundness.Loss) {
 	if t.bulk*2 > t.most {
-		return t.first, third
+		return t.first, soundness.Sudden
 	}
-	return t.full, tenth
+	return t.full, soundness.Gradual
 }
 
 // lost reports whether now is nearly nothing of the earlier number of keys.
 func (t *tally) lost(now int64) bool {
-	before, part := t.before()
-	return lostNearlyAll(before.keys, now, part)
+	before, loss := t.before()
+	return loss.Empties(before.keys, now)
 }
 
 // lookBack and unnoticed limit with how many earlier bases the newest state is compared, and how old they
@@ -212,14 +190,14 @@ func (r recaller) checkLoss(ctx context.Context, newest *Past) error {
 		}
 		then.Close()
 
-		before, part := then.tally.before()
+		before, loss := then.tally.before()
 		if f.Line != newest.State.Line {
-			part = half
+			loss = soundness.Unobserved
 			if !then.tally.lost(then.tally.now.keys) {
 				before = then.tally.now
 			}
 		}
-		if lostNearlyAll(before.keys, now.keys, part) {
+		if loss.Empties(before.keys, now.keys) {
 			return r.newLossError(ctx, f.Line, before, now)
 		}
 	}
@@ -240,7 +218,7 @@ func (r recaller) earlier(ctx context.Context, f *Folder, recount bool, now int6
 	if err := r.ensureCounted(ctx, f, &base); err != nil {
 		return nil, err
 	}
-	if !recount && !lostNearlyAll(*base.Keys, now, half) {
+	if !recount && !soundness.Unobserved.Empties(*base.Keys, now) {
 		return nil, nil
 	}
 

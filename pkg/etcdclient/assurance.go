@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -44,10 +45,10 @@ func (c *Client) Assure(ctx context.Context, m MemberStatus) Assurance {
 		a.Warnings = append(a.Warnings, "the cluster also has keys of etcd's v2 API, which cannot be in a snapshot; save them, too: "+how)
 	}
 
+	if m.State().Corrupt() {
+		a.Complete = false
+	}
 	for _, alarm := range m.Alarms {
-		if of, name := ParseAlarm(alarm); name == schema.AlarmCorrupt && schema.MayConcern(of, m.MemberID) {
-			a.Complete = false
-		}
 		if text := m.explainAlarm(alarm); text != "" {
 			a.Warnings = append(a.Warnings, text)
 		}
@@ -127,14 +128,7 @@ func behind(m MemberStatus) string {
 }
 
 // Corrupt reports whether the member has the alarm CORRUPT: its data differs from that of a majority.
-func (s MemberStatus) Corrupt() bool {
-	for _, text := range s.Alarms {
-		if of, alarm := ParseAlarm(text); alarm == schema.AlarmCorrupt && of == s.MemberID {
-			return true
-		}
-	}
-	return false
-}
+func (s MemberStatus) Corrupt() bool { return slices.Contains(s.Accused(), s.MemberID) }
 
 // explainAlarm returns what an alarm means for a snapshot of the member, or "" if text is not an alarm. Each
 // member lists the alarms of all members.

@@ -226,7 +226,8 @@ func Best(members []MemberStatus) (best MemberStatus, why string, err error) {
 	}
 
 	but := ""
-	if sound := slices.DeleteFunc(slices.Clone(voters), MemberStatus.Corrupt); len(sound) > 0 && len(sound) < len(voters) {
+	mayBeCorrupt := func(m MemberStatus) bool { return m.State().Corrupt() }
+	if sound := slices.DeleteFunc(slices.Clone(voters), mayBeCorrupt); len(sound) > 0 && len(sound) < len(voters) {
 		voters = sound
 		but = ", of those without the alarm CORRUPT"
 	}

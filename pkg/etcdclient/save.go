@@ -1,18 +1,22 @@
 package etcdclient
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
+	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot/savefile"
 )
@@ -21,7 +25,9 @@ import (
 type SaveOptions struct {
 	StreamOptions
 	Force  bool   // replace an existing file, unless it is an intact snapshot with better data
-	Member uint64 // ID of the member, which shows whether an alarm CORRUPT concerns its data; 0: not known
+	Member uint64 // ID of the member, which shows whether an alarm CORRUPT concerns its data; 0: Save asks the member
+
+	AllowCorrupt bool // create the file even if an alarm CORRUPT may concern its data
 }
 
 // Saved describes a snapshot file that was written and synced.
@@ -36,23 +42,62 @@ type Saved struct {
 
 // Save writes a snapshot of the member at endpoint to the file path, which is compressed if it ends in .zst or .gz.
 // The file only appears when it is complete, matches the member's digest, has a readable database, and is synced.
-// Package savefile has the rules for replacing a file.
+// Package savefile has the rules for replacing a file, and for data that may be corrupt.
+//
+// The file lacks the alarms CORRUPT of other members, because a restore could not know that they do not concern its data.
 func (c *Client) Save(ctx context.Context, endpoint, path string, opts SaveOptions) (Saved, error) {
-	file, err := savefile.Target{Path: path, Force: opts.Force, Member: opts.Member, NoDigest: true}.Create()
+	target := savefile.Target{Path: path, Force: opts.Force, AllowCorrupt: opts.AllowCorrupt, NoDigest: true}
+	if err := target.Check(); err != nil {
+		return Saved{}, err
+	}
+	state := c.StateAt(ctx, c.Status(ctx, endpoint))
+	target.Member = cmp.Or(opts.Member, state.Member)
+	state.Member = target.Member
+
+	file, err := target.Create()
 	if err != nil {
 		return Saved{}, err
 	}
 	defer file.Discard()
 
-	received, err := c.Snapshot(ctx, endpoint, file, opts.StreamOptions)
+	var saved Saved
+	if state.ClearsAny() {
+		saved, err = c.receiveCleared(ctx, endpoint, file.Draft(), state.Member, opts.StreamOptions)
+	} else {
+		saved, err = c.receive(ctx, endpoint, file, opts.StreamOptions)
+	}
 	if err != nil {
 		return Saved{}, err
 	}
+
 	written, err := file.Commit(ctx)
 	if err != nil {
 		return Saved{}, err
 	}
-	return Saved{Path: path, Size: received.Size, SHA256: hex.EncodeToString(received.SHA256[:]), Status: written.Status, FileSHA256: received.FileSHA256}, nil
+	saved.Path = path
+	saved.Status = written.Status
+	return saved, nil
+}
+
+// receive writes a snapshot to sink, and returns its size and hashes.
+func (c *Client) receive(ctx context.Context, endpoint string, sink Sink, opts StreamOptions) (Saved, error) {
+	received, err := c.Snapshot(ctx, endpoint, sink, opts)
+	return Saved{Size: received.Size, SHA256: hex.EncodeToString(received.SHA256[:]), FileSHA256: received.FileSHA256}, err
+}
+
+// receiveCleared is like receive, but removes the alarms CORRUPT of all members except the one with this ID.
+func (c *Client) receiveCleared(ctx context.Context, endpoint string, file *scratch.File, member uint64, opts StreamOptions) (Saved, error) {
+	if _, err := c.Snapshot(ctx, endpoint, file, opts); err != nil {
+		return Saved{}, err
+	}
+	cleared, _, err := restore.Raise(ctx, file.OS(), restore.Config{Path: endpoint, Member: member, Bump: restore.Bump{Mode: restore.BumpBy}})
+	if err != nil {
+		return Saved{}, file.Explain(err)
+	}
+
+	whole := sha256.New()
+	size, err := io.Copy(whole, io.NewSectionReader(file.OS(), 0, math.MaxInt64))
+	return Saved{Size: size, SHA256: cleared.SHA256, FileSHA256: hex.EncodeToString(whole.Sum(nil))}, err
 }
 
 // Progress receives the progress of a long task. Add may be called from several goroutines.

@@ -43,9 +43,13 @@ it, because 5 means that its SHA-256 is wrong.
 
 Unlike etcdctl, the command only replaces a FILE that is empty. A job that saves
 to the same name each time needs --force, or ETCDCTL_FORCE=true. Even then, an
-intact snapshot is not replaced by one of the same cluster with a lower
-revision, or from a member with the alarm CORRUPT. The new one is then saved as
+intact snapshot is not replaced by one that has lost most of its keys, or by one
+of the same cluster with a lower revision. The new one is then saved as
 FILE.rejected, before .zst or .gz, and the exit code is 4.
+
+If the member has the alarm CORRUPT, the snapshot comes from another member of
+the cluster, even one that is not in --endpoints. If there is none, it is saved
+as FILE.rejected, and never written to standard output.
 
 The file in --from is never changed. It can be a copy of member/snap/db (with
 --skip-hash-check), compressed with zstd or gzip, or - for standard input.
@@ -142,6 +146,8 @@ func (o *SaveOptions) Run(ctx context.Context) error {
 		if output.IsTerminal(o.streams.Out) {
 			return exitcode.Usage(output.WithHint(errors.New("a snapshot cannot be shown on a terminal"), "give a file name instead, or pipe the output to another program"))
 		}
+	} else if err := savefile.CheckDisk(ctx, "", o.File); err != nil {
+		return err
 	} else if err := durable.CheckTarget(o.File, true); err != nil { // whether the file exists is checked later
 		return err
 	}
@@ -157,19 +163,20 @@ func (o *SaveOptions) Run(ctx context.Context) error {
 		return err
 	}
 
-	client, err := etcdclient.Dial(ctx, cfg)
+	client, err := etcdclient.DialSource(ctx, cfg)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
 
-	members := client.Members(ctx)
-	member, why, err := etcdclient.Best(members)
-	if err != nil {
-		return err
+	client.PreferSound(ctx)
+	if o.File == stdout && client.State.Corrupt() {
+		return output.WithHint(client.State.Check(soundness.Restore), "to get its data anyway, as FILE.rejected, give a file name instead of %s", stdout)
 	}
+
+	member, why := client.Member, client.Why
 	assured := client.Assure(ctx, member)
-	assured.Warnings = append(noAnswer(members), assured.Warnings...)
+	assured.Warnings = append(noAnswer(client.Asked), assured.Warnings...)
 	for _, w := range assured.Warnings {
 		fmt.Fprintf(o.streams.ErrOut, "warning: %s\n", output.Clean(w))
 	}
@@ -179,8 +186,8 @@ func (o *SaveOptions) Run(ctx context.Context) error {
 	options := etcdclient.StreamOptions{StallTimeout: o.StallTimeout, Progress: reporter}
 	start := time.Now()
 
-	if o.raises() {
-		saved, err := o.create(ctx, source{name: member.Endpoint, member: member.MemberID, size: member.DBSize, write: func(w *scratch.File) error {
+	if o.raises() || o.File == stdout && client.State.ClearsAny() {
+		saved, err := o.create(ctx, source{name: member.Endpoint, member: client.State.Member, size: member.DBSize, write: func(w *scratch.File) error {
 			_, err := client.Snapshot(ctx, member.Endpoint, w, options)
 			return err
 		}}, reporter)
@@ -198,7 +205,7 @@ func (o *SaveOptions) Run(ctx context.Context) error {
 		return err
 	}
 
-	written, err := client.Save(ctx, member.Endpoint, o.File, etcdclient.SaveOptions{StreamOptions: options, Force: o.Force, Member: member.MemberID})
+	written, err := client.Save(ctx, member.Endpoint, o.File, etcdclient.SaveOptions{StreamOptions: options, Force: o.Force})
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
@@ -13,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/salvage"
@@ -79,7 +81,7 @@ func (c chooser) choose() (*Plan, error) {
 	case c.From != "":
 		return c.named()
 	case v.Voters > 0 && v.Serving >= v.Quorum:
-		return live(c.newestServing(), "it is serving at the highest revision"), nil
+		return c.serving(), nil
 	}
 	return c.withoutQuorum()
 }
@@ -141,9 +143,32 @@ func (c chooser) named() (*Plan, error) {
 	}
 }
 
-// newestServing returns the serving voter with the highest revision. Of equal ones, it prefers the leader.
-func (c chooser) newestServing() (best *topology.Node) {
-	for _, n := range c.voters(topology.Serving) {
+// serving returns the plan if a quorum serves.
+func (c chooser) serving() *Plan {
+	all := c.voters(topology.Serving)
+	candidates := preferSound(all)
+	p := live(mostRecent(candidates), "it is serving at the highest revision")
+	if len(candidates) < len(all) {
+		p.Why += ", of those without the alarm CORRUPT"
+	}
+	return p
+}
+
+// preferSound returns the running members whose data no alarm CORRUPT may concern, or all if there is none.
+func preferSound(all []*topology.Node) []*topology.Node {
+	sound := slices.DeleteFunc(slices.Clone(all), func(n *topology.Node) bool {
+		id, _ := strconv.ParseUint(n.Member.ID, 16, 64) // 0 is not known
+		return etcdclient.MemberStatus{MemberID: id, Alarms: n.Report.Health.Alarms}.State().Corrupt()
+	})
+	if len(sound) == 0 {
+		return all
+	}
+	return sound
+}
+
+// mostRecent returns the member with the highest revision. Of equal ones, it prefers the leader.
+func mostRecent(members []*topology.Node) (best *topology.Node) {
+	for _, n := range members {
 		if best == nil {
 			best = n
 		}
@@ -233,12 +258,12 @@ func (c chooser) running(newest *topology.Node) (*Plan, error) {
 			"see the next steps: %s", c.status)
 	}
 
-	best := evidence.BestCopy(answering, (*topology.Node).Copy)
+	best := evidence.BestCopy(preferSound(answering), (*topology.Node).Copy)
 	p := live(best, "it has the highest revision of the members that answer")
 	if best.State == topology.NoLeader {
 		p.Why += "; it has no leader"
 	}
-	if newest.Report.Revision() > best.Report.Revision() {
+	if newest.Report.Revision() > best.Report.Revision() && !slices.Contains(answering, newest) {
 		p.Why += fmt.Sprintf("; %s has newer data, at revision %d, but does not answer", newest.Name, newest.Report.Revision())
 	}
 	return p, nil

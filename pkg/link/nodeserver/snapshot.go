@@ -91,6 +91,9 @@ func (s Server) importFile(ctx context.Context, r nodeapi.ImportRequest) (transp
 }
 
 func (s Server) export(ctx context.Context, r nodeapi.ExportRequest) (nodeapi.Exported, error) {
+	if err := savefile.CheckDisk(ctx, s.RootFS, r.To); err != nil {
+		return nodeapi.Exported{}, err
+	}
 	dir, name := filepath.Split(r.To)
 	target := savefile.Target{Path: filepath.Join(s.Locate(dir), name), Force: r.Force, Member: r.Member}
 	saved, err := target.Copy(ctx, r.File.Path, r.File.SHA256)

@@ -14,11 +14,12 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
-// ErrKept is returned if the target was not replaced, because it may have better data than the new snapshot. That one
-// is saved under a second name.
+// ErrKept is returned if the new snapshot has not got the target's name, because its data may be wrong, or the target may
+// have better data. It is saved under a second name.
 var ErrKept = reason.New(reason.SnapshotKept, "was not replaced")
 
 // secondName returns the path for a snapshot that must not replace the target. It is the same in each run, so that a
@@ -34,6 +35,9 @@ func (t Target) secondName() string {
 // publishBeside gives file the second name, and returns ErrKept with the reason why.
 func (t Target) publishBeside(file *durable.NewFile, why error) error {
 	kept := fmt.Errorf("%s %w: %w", t.Path, ErrKept, why)
+	if !t.replaces() {
+		kept = fmt.Errorf("%s was not created%.0w: %w", t.Path, ErrKept, why)
+	}
 	second := Target{Path: t.secondName(), Force: true, Input: t.Input}
 	err := second.Check()
 	if err == nil {
@@ -43,22 +47,28 @@ func (t Target) publishBeside(file *durable.NewFile, why error) error {
 		return hint.New(fmt.Errorf("%w; the new snapshot was not saved: %w", kept, err), "save it under another name")
 	}
 
-	old, aside := hint.Path(t.Path), hint.Path(hint.Aside(t.Path))
+	command := fmt.Sprintf("mv %s %s", hint.Path(second.Path), hint.Path(t.Path))
+	if t.replaces() {
+		command = fmt.Sprintf("mv %s %s && %s", hint.Path(t.Path), hint.Path(hint.Aside(t.Path)), command)
+	}
 	return hint.New(fmt.Errorf("%w; the new snapshot is in %s", kept, second.Path),
-		"check the cluster, because it may have lost data. If the new snapshot is the right one: mv %s %s && mv %s %s",
-		old, aside, hint.Path(second.Path), old)
+		"check the cluster, because it may have lost data. If the new snapshot is the right one: %s", command)
 }
 
-// reasonToKeep returns why the snapshot saved must not replace the target, or nil. Only an intact snapshot is kept,
-// and a file that cannot be read, because it may be one.
-func (t Target) reasonToKeep(ctx context.Context, saved *snapshot.Status) error {
-	if !t.replaces() {
+// reasonToKeep returns why the snapshot saved must not get the target's name, or nil. Of existing files, only an intact
+// snapshot is kept, and a file that cannot be read, because it may be one. keys is only set if a file would be replaced.
+func (t Target) reasonToKeep(ctx context.Context, saved *snapshot.Status, keys *census) error {
+	state := soundness.State{Alarms: saved.Alarms, Member: t.Member}
+	if state.Corrupt() && !t.AllowCorrupt {
+		return errors.New("the new snapshot may have wrong data, because the cluster has the alarm CORRUPT")
+	}
+	if keys == nil {
 		return nil
 	}
 
 	var why error
 	err := t.withOld(ctx, saved.TotalSize, func(old *snapshot.File) (err error) {
-		if why, err = t.objection(old, saved); why == nil {
+		if why, err = objection(ctx, old, saved, keys); why == nil {
 			return err
 		}
 		return checkIntact(ctx, old)
@@ -72,12 +82,8 @@ func (t Target) reasonToKeep(ctx context.Context, saved *snapshot.Status) error 
 	return fmt.Errorf("it cannot be compared with the new snapshot: %w", err)
 }
 
-// objection returns why saved is worse than old, or nil. It only reads a few pages.
-func (t Target) objection(old *snapshot.File, saved *snapshot.Status) (why, err error) {
-	if slices.ContainsFunc(saved.Alarms, t.mayBeCorrupt) {
-		return errors.New("the new snapshot may have wrong data, because the cluster has the alarm CORRUPT"), nil
-	}
-
+// objection returns why saved, which has these keys, is worse than old, or nil.
+func objection(ctx context.Context, old *snapshot.File, saved *snapshot.Status, keys *census) (why, err error) {
 	facts, err := old.Facts()
 	if err != nil {
 		return nil, err
@@ -89,20 +95,28 @@ func (t Target) objection(old *snapshot.File, saved *snapshot.Status) (why, err 
 
 	// A raised revision says nothing about the age of the data, so the revisions of the last changes are compared.
 	was, is := cmp.Or(view.RaisedFrom(), view.Revision()), cmp.Or(saved.RaisedFrom, saved.CurrentRevision)
-	if is < was && shareMember(facts.Members, saved.Members) {
+	sameMembers := shareMember(facts.Members, saved.Members)
+	if is < was && sameMembers {
 		return fmt.Errorf("it has revision %d, but the new snapshot of the same cluster only has revision %d", was, is), nil
 	}
 
 	// A restored member has a new ID. If it loses its data, it starts again with the ID that its flags give it.
-	if saved.CurrentRevision < view.Revision() && shareAddress(facts.Members, saved.Members) {
+	sameHosts := shareAddress(facts.Members, saved.Members)
+	if saved.CurrentRevision < view.Revision() && sameHosts {
 		return fmt.Errorf("it has revision %d, but the new snapshot of the same hosts only has revision %d", view.Revision(), saved.CurrentRevision), nil
 	}
-	return nil, nil
-}
 
-// mayBeCorrupt reports whether an alarm can mean that the data of the snapshot's member differs from that of the others.
-func (t Target) mayBeCorrupt(a snapshot.Alarm) bool {
-	return a.Alarm == schema.AlarmCorrupt && schema.MayConcern(a.MemberID, t.Member)
+	had, err := keys.compare(ctx, view, was)
+	startedAgain := had.forked && (sameMembers || sameHosts) // its revision may have caught up since
+	switch {
+	case err != nil:
+		return nil, err
+	case soundness.Unobserved.Empties(had.permanent, keys.permanent):
+		return fmt.Errorf("it has %d keys without a lease, but the new snapshot only has %d", had.permanent, keys.permanent), nil
+	case startedAgain && 2*had.remaining < had.permanent:
+		return fmt.Errorf("the cluster has another history now, with only %d of the file's %d keys without a lease", had.remaining, had.permanent), nil
+	}
+	return nil, nil
 }
 
 // shareMember reports whether two lists have a member in common. One is enough, because a member that lags, or that has

@@ -17,6 +17,7 @@ type Writer struct {
 	plain    *scratch.File // becomes the target, unless that is compressed
 	packed   *packedFile   // nil: the target is not compressed
 	streamed bool          // Write has passed the snapshot to packed
+	keys     *census       // of the complete snapshot; nil: it replaces no file
 }
 
 // Create begins the file. The caller must call Discard in the end.
@@ -157,7 +158,10 @@ func (w *Writer) inspect(ctx context.Context) (*snapshot.Status, error) {
 	if verify && status.Trailer != snapshot.TrailerMatched {
 		return nil, hint.New(file.TrailerError(status.SHA256, status.Trailer), "only a verified snapshot replaces a file: give another name")
 	}
-	return status, nil
+	if verify {
+		w.keys, err = takeCensus(ctx, file)
+	}
+	return status, err
 }
 
 // publish gives the file its name. If the file with that name must be kept, the new one gets the second name.
@@ -168,7 +172,7 @@ func (w *Writer) publish(ctx context.Context, saved *snapshot.Status) error {
 		w.plain.Discard() // the old file may need this space to be unpacked
 	}
 
-	why := w.target.reasonToKeep(ctx, saved)
+	why := w.target.reasonToKeep(ctx, saved, w.keys)
 	if err := ctx.Err(); err != nil { // after this, the file exists
 		return err
 	}

@@ -32,6 +32,9 @@ func (s State) Clears(a snapshot.Alarm) bool {
 	return a.Alarm == schema.AlarmCorrupt && !schema.MayConcern(a.MemberID, s.Member)
 }
 
+// ClearsAny reports whether the state has an alarm CORRUPT that is known to be for another member.
+func (s State) ClearsAny() bool { return slices.ContainsFunc(s.Alarms, s.Clears) }
+
 // Drops reports whether a copy of the state omits a: it is an alarm CORRUPT for another member, or the user has accepted it.
 func (s State) Drops(a snapshot.Alarm) bool {
 	return s.Clears(a) || a.Alarm == schema.AlarmCorrupt && s.AllowCorrupt

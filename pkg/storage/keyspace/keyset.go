@@ -30,6 +30,16 @@ func (s *KeySet) Add(key []byte) bool {
 	return true
 }
 
+// Has reports whether the set contains key.
+func (s *KeySet) Has(key []byte) bool {
+	t, tag := s.locate(key)
+	if t.n == 0 {
+		return false
+	}
+	_, found := t.find(tag)
+	return found
+}
+
 // Remove removes key from the set, if the set contains it.
 func (s *KeySet) Remove(key []byte) {
 	t, tag := s.locate(key)

@@ -38,6 +38,7 @@ func Common() Table {
 		{Is: datadir.ErrIncomplete, Code: Integrity},
 
 		{Is: soundness.ErrAlarm, Code: Refused},
+		{Is: savefile.ErrDisk, Code: Refused},
 		{Is: durable.ErrExists, Code: Refused},
 		{Is: durable.ErrNoSpace, Code: Refused},
 		{Is: secretpath.ErrExposed, Code: Refused},

@@ -47,6 +47,9 @@ WAL, including the entries that are not in the database yet. If at least half of
 the voters were compared, it has every acknowledged write that their disks have
 kept. If not, the last WAL entries may be uncommitted, and you must set --tail.
 
+A member with the alarm CORRUPT is only saved if there is no other, or --node
+names it. Its snapshot is saved as FILE.rejected, and the exit code is 4.
+
 A damaged database is repaired from its remaining pages, the WAL, and --base. If
 the repair is incomplete, it requires --allow-data-loss.
 
@@ -132,7 +135,7 @@ func (o *SaveOptions) Run(ctx context.Context) error {
 	}
 
 	if o.File != "" && !notation.IsNodePath(o.File) {
-		if err := o.checkFile(); err != nil {
+		if err := o.checkFile(ctx); err != nil {
 			return err
 		}
 	}
@@ -172,7 +175,7 @@ func (o *SaveOptions) save(ctx context.Context, f *fleet.Fleet) error {
 		if o.File, err = secretpath.NewSnapshot(ctx, snapshotName(plane)); err != nil {
 			return err
 		}
-		if err := o.checkFile(); err != nil {
+		if err := o.checkFile(ctx); err != nil {
 			return err
 		}
 	}
@@ -200,7 +203,10 @@ func (o *SaveOptions) save(ctx context.Context, f *fleet.Fleet) error {
 }
 
 // checkFile returns an error if FILE cannot be written on this machine.
-func (o *SaveOptions) checkFile() error {
+func (o *SaveOptions) checkFile(ctx context.Context) error {
+	if err := savefile.CheckDisk(ctx, "", o.File); err != nil {
+		return err
+	}
 	return savefile.Target{Path: o.File, Force: o.Force, Input: o.Base}.Check()
 }
 

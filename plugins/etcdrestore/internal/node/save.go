@@ -47,6 +47,10 @@ salvaged from the data directory, including the WAL entries that are not in the
 database yet. The output names the source. On a node without etcd, the snapshot
 comes from a member that the API server uses.
 
+If etcd has raised the alarm CORRUPT for this member, another running member
+creates the snapshot. If there is none, the snapshot is saved as FILE.rejected,
+and the exit code is 4.
+
 With only one member, a salvaged snapshot is complete. Otherwise it may lack
 writes that other members have acknowledged, and the last WAL entries may be
 uncommitted. Set --tail, or combine the data directories of all members with
@@ -105,7 +109,7 @@ type NodeSaveOptions struct {
 
 // AddFlags adds the flags to fs.
 func (o *NodeSaveOptions) AddFlags(fs *pflag.FlagSet) {
-	fs.BoolVar(&o.Force, "force", false, "replace FILE if it exists, unless it is a later snapshot of this cluster; the new one is then saved as FILE.rejected")
+	fs.BoolVar(&o.Force, "force", false, "replace FILE if it exists, unless it has better data; the new one is then saved as FILE.rejected")
 	fs.StringVar(&o.From, "source", "", "`SOURCE` of the snapshot: live or data-dir (default: live if the member answers)")
 	fs.StringVar(&o.Tail, "tail", "", "with data-dir: `MODE` for the end of the WAL, include (keep all entries) or committed (keep only entries that are known to be committed)")
 	fs.StringVar(&o.Base, "base", "", "with data-dir: your newest `SNAPSHOT`, to replace or complete a damaged database")
@@ -146,6 +150,9 @@ func (o *NodeSaveOptions) Validate() error {
 func (o *NodeSaveOptions) Run(ctx context.Context) error {
 	if o.Lend != "" {
 		return o.lend(ctx)
+	}
+	if err := savefile.CheckDisk(ctx, "", o.File); err != nil {
+		return err
 	}
 	return o.save(ctx)
 }
@@ -190,8 +197,9 @@ func (o *NodeSaveOptions) save(ctx context.Context) error {
 	return o.salvage(ctx, facts)
 }
 
+// target returns FILE. A lent file may be corrupt, because the workstation decides whether it becomes a backup.
 func (o *NodeSaveOptions) target() savefile.Target {
-	return savefile.Target{Path: o.File, Force: o.Force, Input: o.Base}
+	return savefile.Target{Path: o.File, Force: o.Force, Input: o.Base, AllowCorrupt: o.Lend != ""}
 }
 
 // refuseRunning explains how to save the data of a running etcd.
@@ -204,32 +212,38 @@ func (o *NodeSaveOptions) refuseRunning(f *node.Facts) error {
 	return output.WithHint(fmt.Errorf("%w, and does not answer: %w", err, f.Live.Err), "see why: %s; or stop it first: %s", hint.OnNode("status"), stop)
 }
 
-// saveLive saves a snapshot from this node's member. A learner is refused, because its data may be old.
+// saveLive saves a snapshot from this node's member, or from a sound one instead. A learner is refused, because its data may be old.
 func (o *NodeSaveOptions) saveLive(ctx context.Context, f *node.Facts) error {
 	if f.Live.Err != nil {
 		return f.Live.Err
-	}
-	member, _, err := etcdclient.Best([]etcdclient.MemberStatus{f.Live.Status})
-	if err != nil {
-		return err
 	}
 
 	cfg, err := f.EtcdClient(o.Node())
 	if err != nil {
 		return err
 	}
-	client, err := etcdclient.Dial(ctx, cfg)
+	cfg.Endpoints = []string{f.Live.Status.Endpoint}
+	client, err := etcdclient.DialSource(ctx, cfg)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
+	if chosenByWorkstation := o.Lend != "" && f.Role().Etcd; !chosenByWorkstation {
+		client.PreferSound(ctx)
+	}
+
+	member := client.Member
+	name := f.Etcd.Name
+	if member.MemberID != f.Live.Status.MemberID {
+		name = ""
+	}
 	assured := client.Assure(ctx, member)
 	o.printWarnings(assured.Warnings)
 
 	reporter := o.Reporter(o.Streams)
 	defer reporter.Finish()
 	saved, err := client.Save(ctx, member.Endpoint, o.File, etcdclient.SaveOptions{
-		StreamOptions: etcdclient.StreamOptions{Progress: reporter}, Force: o.Force, Member: member.MemberID,
+		StreamOptions: etcdclient.StreamOptions{Progress: reporter}, Force: o.Force, AllowCorrupt: o.target().AllowCorrupt,
 	})
 	if err != nil {
 		return err
@@ -248,7 +262,7 @@ func (o *NodeSaveOptions) saveLive(ctx context.Context, f *node.Facts) error {
 		Revision: status.Revision, TotalKey: status.TotalKey, Size: status.TotalSize, SHA256: saved.SHA256,
 		Kubernetes: status.Kubernetes, Complete: assured.Complete, Warnings: notation.ListField(assured.Warnings),
 		Endpoint: member.Endpoint, ServerVersion: member.Version,
-		MemberID: notation.IDField(member.MemberID), MemberName: f.Etcd.Name, ClusterID: notation.IDField(member.ClusterID),
+		MemberID: notation.IDField(member.MemberID), MemberName: name, ClusterID: notation.IDField(member.ClusterID),
 	}})
 }
 

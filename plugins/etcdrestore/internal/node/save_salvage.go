@@ -18,7 +18,7 @@ import (
 
 // salvageToFile salvages into FILE. It may return a report together with an error.
 func (o *NodeSaveOptions) salvageToFile(ctx context.Context, cfg salvage.Config) (*salvage.Report, *snapshot.Status, error) {
-	if o.Force || o.target().Compressed() {
+	if o.Lend == "" {
 		return o.salvageAndMove(ctx, cfg)
 	}
 	cfg.Output = o.File
@@ -33,7 +33,7 @@ func (o *NodeSaveOptions) salvageToFile(ctx context.Context, cfg salvage.Config)
 	return report, status, nil
 }
 
-// salvageAndMove salvages into a temporary file, because a salvage neither compresses nor replaces a file.
+// salvageAndMove salvages into a temporary file, because the rules for FILE are those of every save.
 func (o *NodeSaveOptions) salvageAndMove(ctx context.Context, cfg salvage.Config) (*salvage.Report, *snapshot.Status, error) {
 	const name = "salvaged.db"
 	parent := o.target().WorkDir(0)

@@ -1,0 +1,27 @@
+package save
+
+import (
+	"testing"
+
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
+)
+
+// TestCorruptMemberIsNotChosen checks that only --node selects a member with the alarm CORRUPT while another one serves.
+func TestCorruptMemberIsNotChosen(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct{ situation, from, want string }{
+		{"cp1 cp2 differs", "", "cp3"},
+		{"cp2 cp3 differs", "", "cp1"},
+		{"cp1 differs", "cp1", "cp1"},
+	} {
+		plane, err := topology.New(topologytest.Situation(t, 3, tc.situation), topology.Choice{})
+		kit.Must(t, err)
+		plan, err := chooser{Request: Request{From: tc.from}, plane: plane}.choose()
+		kit.Must(t, err)
+		if plan.Node.Name != tc.want {
+			t.Errorf("%s: chose %s, want %s", tc.situation, plan.Node.Name, tc.want)
+		}
+	}
+}
