@@ -92,33 +92,6 @@ func hintEnd(err error, url string, l *Line) error {
 	return hint.New(err, "the last state that is intact is %s", stateURL(url, l.Name, end))
 }
 
-// FolderState describes the objects after a base, as the store lists them.
-type FolderState struct {
-	Reach    int64    // last revision to which the segments lead without a gap
-	Segments int      // their number
-	Empty    []string // paths of the objects that are listed without content. The base and its snapshot also count if they are not listed
-}
-
-// StateOf lists all objects in the folder of h.
-func (a *Archive) StateOf(ctx context.Context, h *Head) (s FolderState, err error) {
-	f, ok := parseFolder(h.Line, h.Folder)
-	if !ok {
-		return s, fmt.Errorf("%s is not the folder of a snapshot", h.Folder)
-	}
-	if err := a.listFolder(ctx, f, ""); err != nil {
-		return s, err
-	}
-
-	s.Reach, _ = f.Reach()
-	s.Segments = f.segments
-	for _, p := range append(f.Changes, Piece{Name: baseName, Size: f.description}, Piece{Name: snapshotName, Size: f.snapshot}) {
-		if p.Size == 0 {
-			s.Empty = append(s.Empty, f.path(p.Name))
-		}
-	}
-	return s, nil
-}
-
 // lossFolder contains an empty object for each time at which an archiver has missed stored objects.
 const lossFolder = "losses/"
 

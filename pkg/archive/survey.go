@@ -18,6 +18,11 @@ const (
 	fewBytes    = 16 << 20 // also the size above which a restore keeps its snapshot in a file, and not in memory
 )
 
+// isSmall reports whether this many segments, and objects of size bytes, are read completely.
+func (a *Archive) isSmall(segments int, size int64) bool {
+	return segments <= fewSegments && size <= fewBytes && !a.large
+}
+
 // If more objects than these were written again, the archive was copied or repaired. Overview then reads a
 // sample of the segments of each folder, and no snapshots of partial folders.
 const (
@@ -131,7 +136,7 @@ func (a *Archive) examineAll(ctx context.Context, lines []*Line, folders []*Fold
 		}
 	}
 
-	small := segments <= fewSegments && size <= fewBytes && !a.large
+	small := a.isSmall(segments, size)
 	names := map[string]bool{}
 	maps.Copy(names, a.damaged)
 	var mu sync.Mutex

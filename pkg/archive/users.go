@@ -69,6 +69,9 @@ type checks struct{ before, after *Users }
 // enabled reports whether authentication may have been enabled at the moment.
 func (c checks) enabled() bool { return c.before.enabled() || c.after.enabled() }
 
+// lackRoot reports whether authentication may have been enabled, which the users of a snapshot do not allow.
+func (c checks) lackRoot(b *Base) bool { return c.enabled() && !b.allowsAuth(c) }
+
 // certainty compares the users of a state with the checks.
 func (c checks) certainty(state Users) Certainty {
 	differs := func(u *Users) bool { return u != nil && u.Contradicts(state) }
@@ -101,7 +104,7 @@ func (r recaller) chooseUsers(ctx context.Context, past *Past) error {
 	}
 
 	outdated := found.before != nil && found.before.Revision > past.base.Users
-	lacksRoot := found.enabled() && !past.base.allowsAuth(found)
+	lacksRoot := found.lackRoot(&past.base)
 	past.Users.BeforeAuth = past.base.At.Revision
 	if lacksRoot {
 		if past.Users.BeforeAuth, err = r.lastWithoutAuth(ctx, past); err != nil {

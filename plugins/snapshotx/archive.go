@@ -41,7 +41,11 @@ credentials and endpoints as for the aws and az commands. To select a point in
 time, give URL@MOMENT to any command that takes a snapshot FILE.
 
 An archive belongs to one cluster, even after that cluster is restored. Another
-cluster can only write to it with --continue.`,
+cluster can only write to it with --continue.
+
+Data of a member with the alarm CORRUPT is never archived. The command then uses
+another member of the cluster, even one that is not in --endpoints. If there is
+none, it waits, or with --once exits with 6.`,
 		Example: `  # Once: create a key for reading, to be kept safe, and a key for writing
   etcdctl-snapshot-x archive keygen
 
@@ -176,6 +180,10 @@ func (o *ArchiveOptions) Run(ctx context.Context) error {
 		return err
 	}
 	if err := o.Archives.Check(o.URL); err != nil {
+		return err
+	}
+
+	if err := archiver.CheckPlace(o.URL); err != nil {
 		return err
 	}
 

@@ -19,14 +19,14 @@ func (l *archiveLog) beatRegularly(ctx context.Context, monitor *heartbeat.Monit
 	}
 }
 
-// current reports whether this archiver has recently written all changes to an intact archive, and returns until when. An archiver
+// current reports whether this archiver has recently written all changes to an archive that can be restored, and returns until when. An archiver
 // on standby does not count, because it does not check the active archiver's objects.
 func (l *archiveLog) current(now time.Time) (until time.Time, is bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	writes := l.status.Writing && l.advanced && !l.refused
-	damaged := l.loss.healing || l.loss.noSnapshot
-	if !writes || damaged || l.status.Late(now) {
+	unusable := l.loss.healing || l.loss.needsBase || l.loss.lacksRoot
+	if !writes || unusable || l.status.Late(now) {
 		return until, false
 	}
 	return *l.status.Until, true

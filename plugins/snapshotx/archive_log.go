@@ -139,8 +139,9 @@ func (l *archiveLog) Follow(endpoint string, h *archive.Head) {
 		s.Trouble = ""
 		l.reported = ""
 		l.advanced = false
-		l.loss.noSnapshot = h != nil && h.NoSnapshot
-		if h != nil && !h.NoSnapshot {
+		l.loss.needsBase = h != nil && h.Damaged
+		l.loss.lacksRoot = h != nil && h.LacksRoot()
+		if h != nil && !h.Damaged {
 			s.Revision = revision
 			s.Until = new(h.Until)
 			s.Taken = new(h.Taken)
@@ -172,7 +173,7 @@ func (l *archiveLog) Base(b archive.Base) {
 		if !b.Proven || s.Until == nil {
 			s.Until = &b.Taken
 		}
-		l.loss.noSnapshot = false
+		l.baseReplaced()
 		l.advanced = true
 		l.healed()
 		if b.Proven {
@@ -192,7 +193,7 @@ func (l *archiveLog) Base(b archive.Base) {
 func (l *archiveLog) Archived(revision int64, until time.Time) {
 	again := false
 	l.change(func(s *inventory.ArchiverStatus) {
-		if l.loss.noSnapshot { // these changes cannot be restored
+		if l.loss.needsBase { // these changes cannot be restored
 			return
 		}
 		l.healed()
@@ -319,9 +320,7 @@ func (l *archiveLog) Trouble(err error) {
 			s.Revision = 0
 			s.Until = nil
 		}
-		if errors.Is(err, archiver.ErrLost) || errors.Is(err, bucket.ErrGone) {
-			l.noteLoss()
-		}
+		l.noteUnusable(err)
 		l.refused = l.refused || errors.Is(err, archiver.ErrStore)
 	})
 

@@ -2,11 +2,14 @@ package snapshotx
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/backup/archiver"
 	"github.com/etcd-restore/etcd-restore/pkg/backup/inventory"
+	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
@@ -14,7 +17,33 @@ import (
 type lossState struct {
 	unrecorded time.Time // when it missed objects; zero if it has not, or if the archive records that
 	healing    bool      // it has stored nothing since it missed objects
-	noSnapshot bool      // the snapshot before the current changes is missing
+	needsBase  bool      // the current changes follow a snapshot that is missing or unusable
+	lacksRoot  bool      // a restore refuses the current changes, because their snapshot lacks the user root
+}
+
+// noteUnusable notes what an error of the archiver means for the newest state. The caller holds the lock.
+func (l *archiveLog) noteUnusable(err error) {
+	switch {
+	case errors.Is(err, archiver.ErrDamaged): // it is also an ErrLost
+		l.noteLoss()
+		l.loss.needsBase = true
+	case errors.Is(err, archiver.ErrLost), errors.Is(err, bucket.ErrGone):
+		l.noteLoss()
+	case errors.Is(err, archiver.ErrAccused):
+		l.loss.needsBase = true
+	case errors.Is(err, archiver.ErrNoRoot):
+		l.loss.lacksRoot = true
+	}
+}
+
+// baseReplaced notes that the changes follow a new snapshot. The caller holds the lock.
+func (l *archiveLog) baseReplaced() {
+	if l.loss.needsBase || l.loss.lacksRoot {
+		l.status.Trouble = ""
+		l.reported = ""
+	}
+	l.loss.needsBase = false
+	l.loss.lacksRoot = false
 }
 
 // noteLoss notes that objects are missing. The caller holds the lock.

@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"strconv"
 	"sync"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
 )
 
@@ -153,6 +155,10 @@ func (a *archiver) examine(ctx context.Context, s *saving, as statemachine.Exami
 	}
 
 	facts, err := file.Facts()
+	from, _ := strconv.ParseUint(s.member, 16, 64)
+	if state := (soundness.State{Alarms: facts.Alarms, Member: from}); state.Corrupt() { // since the member was chosen
+		err = errCorrupt("the snapshot of member " + s.member)
+	}
 	if err == nil && s.watch != nil {
 		err = checkServed(ctx, s.watch, file)
 	}

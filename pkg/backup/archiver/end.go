@@ -21,16 +21,25 @@ var ErrOther = statemachine.ErrOther
 // ErrLost is reported if stored objects are missing from the archive. The archiver continues, with a new snapshot if necessary.
 var ErrLost = statemachine.ErrLost
 
+// ErrDamaged is reported if the current base can no longer be used. Changes cannot be restored until there is a new one.
+var ErrDamaged = statemachine.ErrDamaged
+
+// ErrNoRoot is reported if a restore would refuse the newest state until there is a new base: see [archive.Head.LacksRoot].
+var ErrNoRoot = statemachine.ErrNoRoot
+
+// ErrAccused is reported if the current base is from a member with the alarm CORRUPT, until there is a new one.
+var ErrAccused = statemachine.ErrAccused
+
 // findEnd uploads the changes in the spool, and then reads where the archive ends.
 func (a *archiver) findEnd(ctx context.Context) statemachine.Event {
 	if err := a.spool.flush(ctx); err != nil && !errors.Is(err, bucket.ErrGone) {
 		return statemachine.Failed{Err: err}
 	}
-	end, err := a.Archive.Head(ctx)
+	end, err := a.Archive.ExaminedHead(ctx)
 	relinked := false
 	if errors.Is(err, archive.ErrAmbiguous) {
 		if relinked, _, err = a.Archive.Relink(ctx); err == nil {
-			end, err = a.Archive.Head(ctx)
+			end, err = a.Archive.ExaminedHead(ctx)
 		}
 	}
 	if err != nil {
@@ -42,12 +51,12 @@ func (a *archiver) findEnd(ctx context.Context) statemachine.Event {
 	return statemachine.Found{End: end, Known: a.known()}
 }
 
-// isLoss reports whether the end of the archive shows that objects were deleted. end is nil if there is no archive.
+// isLoss reports whether the end of the archive shows that objects were deleted or damaged. end is nil if there is no archive.
 func (a *archiver) isLoss(end *archive.Head) bool {
 	if end == nil {
 		return a.remembers()
 	}
-	return end.Gone || end.NoSnapshot
+	return end.Gone || end.Damaged
 }
 
 // remembers reports whether the spool records that this archiver has used the archive.

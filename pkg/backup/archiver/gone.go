@@ -3,7 +3,6 @@ package archiver
 import (
 	"context"
 	"errors"
-	"io"
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
@@ -32,15 +31,4 @@ func isGone(ctx context.Context, b bucket.Bucket, at *archive.Head, stored []str
 	}
 
 	return len(stored) > 0 && errors.Is(get(stored[len(stored)-1]), bucket.ErrNotFound)
-}
-
-// isEmpty reports whether an object exists, and has no content.
-func isEmpty(ctx context.Context, b bucket.Bucket, name string) bool {
-	object, err := b.Get(ctx, name)
-	if err != nil {
-		return false
-	}
-	defer object.Close()
-	_, err = io.ReadFull(object, make([]byte, 1))
-	return errors.Is(err, io.EOF)
 }

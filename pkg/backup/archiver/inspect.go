@@ -16,7 +16,7 @@ func (a *archiver) inspect() {
 		return
 	}
 
-	at := &archive.Head{Line: a.live.line, Folder: a.live.folder}
+	at := &archive.Head{Line: a.live.line, Folder: a.live.folder, Intact: a.live.intact}
 	a.ownSegments = mine[len(mine)-1:]
 	a.start(a.connection, func(ctx context.Context) statemachine.Event {
 		var around statemachine.Inspected
@@ -29,7 +29,7 @@ func (a *archiver) inspect() {
 		relinked := a.relink(ctx)
 		around.Gone = isGone(ctx, a.Archive.Bucket, at, stored, others)
 		if !around.Gone {
-			around.Gone, around.Emptied = a.checkFolder(ctx, at, mine[0])
+			around.Gone, around.Damaged = a.checkFolder(ctx, at, mine[0])
 		}
 		around.Gone = around.Gone || relinked
 		around.Writer, around.Rival = a.rival(ctx, at, mine, others)
@@ -45,19 +45,19 @@ func (a *archiver) inspect() {
 const segmentsPerRequest = 1000
 
 // checkFolder reports why no state after a stored segment can be restored: a segment is missing between it and the base
-// of at, or an object has lost its content. It lists the whole folder. For a large folder, it skips inspections, so that it
+// of at, or an object is cut short. It lists the whole folder. For a large folder, it skips inspections, so that it
 // needs one request for each of them on average.
-func (a *archiver) checkFolder(ctx context.Context, at *archive.Head, segment string) (gap, emptied bool) {
+func (a *archiver) checkFolder(ctx context.Context, at *archive.Head, segment string) (gap, damaged bool) {
 	if a.skipGaps.Add(-1) >= 0 || a.spool.isWaiting(at.Line+"/"+at.Folder+"/"+segment) {
 		return false, false
 	}
 
 	to, _, _ := archive.ParsePiece(segment)
 	for range 2 { // a list can be incomplete
-		state, err := a.Archive.StateOf(ctx, at)
+		state, err := a.Archive.CheckFolder(ctx, at)
 		if err != nil || state.Reach >= to {
 			a.skipGaps.Store(int64(state.Segments / segmentsPerRequest))
-			return false, slices.ContainsFunc(state.Empty, func(name string) bool { return isEmpty(ctx, a.Archive.Bucket, name) })
+			return false, state.Damaged
 		}
 	}
 	return true, false

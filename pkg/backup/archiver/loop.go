@@ -1,6 +1,7 @@
 package archiver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,8 +74,9 @@ func (c usersCheck) after(revision int64) *archive.Users {
 
 // answered is the event for the result of Ask.
 type answered struct {
-	is    statemachine.Answered
-	users *archive.Users // read after the revision; nil: unknown
+	is      statemachine.Answered
+	users   *archive.Users // read after the revision; nil: unknown
+	accused []string       // IDs of the members with the alarm CORRUPT
 }
 
 // scope is a group of work that ends together. Results that arrive after its end are ignored.
@@ -221,6 +223,12 @@ func (a *archiver) handle(ctx context.Context, e statemachine.Event) {
 		e = came.is
 	case answered:
 		a.checked = usersCheck{came.users, max(came.is.Revision, a.at.Revision)}
+		if len(came.accused) > 0 {
+			a.handle(ctx, statemachine.Accused{Members: came.accused})
+		}
+		if came.users != nil {
+			a.handle(ctx, statemachine.AuthChecked{Users: *came.users})
+		}
 		if came.users != nil && came.is.Revision > 0 { // an archiver that may not read gets no snapshot either
 			a.handle(ctx, statemachine.UsersRead{Users: *came.users})
 		}
@@ -282,7 +290,11 @@ func (a *archiver) do(ctx context.Context, action statemachine.Action) statemach
 			if answer.Revision, err = member.newest(ctx); err != nil && ctx.Err() == nil {
 				a.Listener.Trouble(fmt.Errorf("%w: %w", ErrStore, err)) // without an answer, it is unknown whether all changes are recorded
 			}
-			return answered{answer, member.users(ctx)}
+			accused, err := member.accused(ctx)
+			if err != nil { // the changes of this interval are read again, from another member
+				return statemachine.RecordingFailed{Err: err}
+			}
+			return answered{answer, member.users(ctx), accused}
 		})
 	case statemachine.TakeBase:
 		return a.takeBase(d.After)
@@ -462,6 +474,7 @@ func (a *archiver) record(ctx context.Context, end *archive.Head) statemachine.E
 		if a.live, err = a.newTrack(end.Line, end.Folder, end.At, end.Until); err != nil {
 			return statemachine.Failed{Err: err}
 		}
+		a.live.intact = cmp.Or(end.Intact, a.live.intact)
 		a.spool.setComplete(a.live.path())
 	}
 
@@ -510,6 +523,7 @@ func (a *archiver) cut(ctx context.Context, until time.Time) statemachine.Event 
 			return statemachine.RecordingFailed{Err: fmt.Errorf("%w: %w", ErrSpool, err)}
 		}
 
+		track.intact.Add(name, int64(len(object)))
 		if track == a.live {
 			a.ownSegments = append(a.ownSegments, name)
 		} else {

@@ -39,6 +39,9 @@ type member interface {
 	// log returns the ID of the cluster, and the highest possible difference between the Raft index and the
 	// revision.
 	log(ctx context.Context) (cluster string, ahead int64, err error)
+	// accused returns the IDs of the members with the alarm CORRUPT, in hexadecimal, and an error if an alarm may concern
+	// this member.
+	accused(ctx context.Context) ([]string, error)
 	// users returns the state of users, roles and authentication, or nil if it is unknown.
 	users(ctx context.Context) *archive.Users
 	// granted returns the TTL of a lease in seconds.
@@ -64,13 +67,19 @@ func (e *etcd) connect(ctx context.Context) (member, statemachine.Connected, err
 	return m, c, err
 }
 
-// choose chooses a voting member that has a leader, preferably a follower.
+// choose chooses a sound voting member that has a leader, preferably a follower.
 func (e *etcd) choose(ctx context.Context) (member, statemachine.Connected, error) {
 	members := e.trusted(e.Members(ctx))
 	if err := checkVoters(members); err != nil {
 		return nil, statemachine.Connected{}, err
 	}
-	chosen, found := preferredMember(members, 0, 0)
+	chosen, found := preferredMember(soundMembers(ctx, e.Client, members), 0, 0)
+	if suspect, serves := preferredMember(members, 0, 0); serves && !found {
+		if err := e.addSound(ctx, suspect); err != nil {
+			return nil, statemachine.Connected{}, err
+		}
+		return e.choose(ctx)
+	}
 	if !found {
 		answers := slices.IndexFunc(members, func(m etcdclient.MemberStatus) bool { return m.Err == nil })
 		return nil, statemachine.Connected{}, e.Explain(ctx, members[answers].Endpoint, rpctypes.ErrGRPCNoLeader)
@@ -127,13 +136,10 @@ func checkVoters(members []etcdclient.MemberStatus) error {
 	return err
 }
 
-// preferredMember returns a voting member that has a leader and the revision after. It prefers members whose data
-// is not known to be corrupt, then members other than the one with the ID other, then followers.
+// preferredMember returns a voting member that has a leader and the revision after. It prefers members other than the
+// one with the ID other, then followers.
 func preferredMember(members []etcdclient.MemberStatus, after int64, other uint64) (best etcdclient.MemberStatus, found bool) {
 	rank := func(s etcdclient.MemberStatus) (n int) {
-		if !s.Corrupt() {
-			n += 4
-		}
 		if s.MemberID != other {
 			n += 2
 		}
@@ -300,7 +306,7 @@ func (m *etcdMember) save(ctx context.Context, after int64, dir string, file *sc
 	return fmt.Sprintf("%x", from.MemberID), file.Sync() // some file systems only report a full disk now
 }
 
-// choose waits until a member can send a snapshot that includes the revision after. It prefers other members
+// choose waits until a sound member can send a snapshot that includes the revision after. It prefers other members
 // than m. If there is no such member for a while, it returns an error.
 func (m *etcdMember) choose(ctx context.Context, after int64) (etcdclient.MemberStatus, error) {
 	otherCluster := func(s etcdclient.MemberStatus) bool { return s.ClusterID != m.status.ClusterID }
@@ -308,7 +314,7 @@ func (m *etcdMember) choose(ctx context.Context, after int64) (etcdclient.Member
 	for {
 		all := m.cluster.Members(ctx)
 		candidates := slices.DeleteFunc(slices.Clone(all), otherCluster)
-		chosen, found := preferredMember(candidates, after, m.status.MemberID)
+		chosen, found := preferredMember(soundMembers(ctx, m.cluster, candidates), after, m.status.MemberID)
 		if err := ctx.Err(); err != nil {
 			return chosen, err
 		}
@@ -316,6 +322,9 @@ func (m *etcdMember) choose(ctx context.Context, after int64) (etcdclient.Member
 			return chosen, nil
 		}
 
+		if _, err := m.accused(ctx); err != nil {
+			return etcdclient.MemberStatus{}, err
+		}
 		if time.Since(begun) > answerTimeout {
 			if err := checkVoters(all); err != nil {
 				return etcdclient.MemberStatus{}, err

@@ -2,6 +2,7 @@ package archiver
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 
@@ -10,7 +11,23 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 )
+
+// CheckPlace returns bucket.ErrURL if the archive at url would be inside a data directory of etcd, because it would be moved
+// or deleted with the data.
+func CheckPlace(url string) error {
+	dir, err := bucket.Directory(url)
+	if err != nil || dir == "" {
+		return err
+	}
+	data := datadir.Around(dir)
+	if data == "" {
+		return nil
+	}
+	return hint.New(fmt.Errorf("%s is inside etcd's data directory %s, and would be lost with it%.0w", dir, data, bucket.ErrURL),
+		"give a directory on another disk, such as /var/backups/etcd; move an existing archive there first")
+}
 
 // checkDisk returns disk.ErrNotMounted if the directory of the archive is empty, and its disk is no longer mounted. Otherwise it
 // records the disk for the next start.

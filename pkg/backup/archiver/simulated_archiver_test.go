@@ -160,6 +160,8 @@ func (a *simulatedArchiver) newest(context.Context) (int64, error) {
 	return a.etcd.now.revision, nil
 }
 
+func (*simulatedArchiver) accused(context.Context) ([]string, error) { return nil, nil }
+
 func (a *simulatedArchiver) users(context.Context) *archive.Users {
 	if !a.etcd.reachable() {
 		return nil

@@ -18,6 +18,7 @@ const pieceSize = 16 << 20
 type track struct {
 	line, folder string
 	recorder     *archive.Recorder
+	intact       *archive.Intact
 	beforeBase   []string // segments that were written before the base was in the archive
 	unchecked    bool     // the last segment has changes, and lacks the users
 }
@@ -28,7 +29,7 @@ func (a *archiver) newTrack(line, folder string, at archive.Link, since time.Tim
 	if err != nil {
 		return nil, err
 	}
-	return &track{line: line, folder: folder, recorder: r}, r.Begin(at, since)
+	return &track{line: line, folder: folder, recorder: r, intact: &archive.Intact{}}, r.Begin(at, since)
 }
 
 func (t *track) path() string { return t.line + "/" + t.folder }

@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
 )
 
 // MemberDir is the path of the directory that contains "snap" and "wal".
@@ -17,6 +19,18 @@ func MemberDirOf(dir string) MemberDir {
 		return MemberDir(dir)
 	}
 	return MemberDir(member)
+}
+
+// Around returns the data directory that is dir or contains it, or "" if there is none. dir need not exist.
+func Around(dir string) string {
+	for dir = disk.Resolve(dir); ; dir = filepath.Dir(dir) {
+		if disk.Exists(MemberDir(filepath.Join(dir, "member")).DB()) {
+			return dir
+		}
+		if dir == filepath.Dir(dir) {
+			return ""
+		}
+	}
 }
 
 // isMissing reports whether path is known not to exist.

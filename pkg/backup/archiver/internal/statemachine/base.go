@@ -98,7 +98,7 @@ func (m *Machine) joined(j Joined) {
 		return
 	}
 	b := j.Base
-	m.end = &archive.Head{Line: b.Line, Folder: b.Name, At: j.At, Until: b.Until, Taken: b.Taken, Users: b.UserState(), Writer: m.Me, Log: b.Log}
+	m.end = &archive.Head{Line: b.Line, Folder: b.Name, At: j.At, Until: b.Until, Taken: b.Taken, Users: b.UserState(), Auth: b.Auth, Writer: m.Me, Log: b.Log}
 	if b.At == j.At {
 		m.end.Remains = b.Remains
 	}
@@ -119,7 +119,11 @@ func (m *Machine) stored(b archive.Base) {
 	m.end.Log = b.Log
 	m.end.Size = b.Snapshot.Size
 	m.end.Since = 0
-	m.end.NoSnapshot = false
+	m.end.Damaged = false
+	m.end.Intact = nil
+	m.end.Member = b.Member
+	m.end.Auth = b.Auth
+	m.end.Checked = nil
 	m.do(Remember{})
 	if m.Once {
 		m.do(Finish{})

@@ -196,7 +196,7 @@ func (m *Machine) sameCluster() {
 	m.watching = true
 	m.do(Record{*m.end})
 	clockWasAhead := m.end.Until.Sub(m.now) > m.BaseEvery // the times in a folder never go back
-	if clockWasAhead || m.end.NoSnapshot {
+	if clockWasAhead || m.end.Damaged {
 		m.end.Taken = time.Time{} // so a new base is due
 	}
 }

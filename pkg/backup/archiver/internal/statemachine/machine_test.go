@@ -438,7 +438,7 @@ func TestMachine(t *testing.T) {
 			step{Compacted{25}, "comparing: Cut 12:00:00, Disconnect, Trouble: revisions up to 25 are compacted"},
 		)},
 		"archived changes are gone": {Machine{}, recording(
-			step{Inspected{Gone: true, Rival: true}, "looking: Trouble: objects that this archiver has stored were deleted from the archive, Disconnect, StopRecording, FindEnd"},
+			step{Inspected{Gone: true, Rival: true}, "looking: Trouble: objects that this archiver has stored were deleted from the archive, or damaged, Disconnect, StopRecording, FindEnd"},
 		)},
 		"two archivers write": {Machine{}, recording(
 			step{Tick{}, "recording: Ask"},
@@ -453,7 +453,7 @@ func TestMachine(t *testing.T) {
 			{sameCluster, "recording: StopRecording, Watch 30, TakeBase 30"},
 			{Watching{}, "recording: "},
 			{Inspected{Gone: true}, "recording: "},
-			{Inspected{Emptied: true}, "recording: "},
+			{Inspected{Damaged: true}, "recording: "},
 			{Inspected{Rival: true}, "recording: "},
 		}},
 		"Inspect after some intervals": {Machine{}, recording(

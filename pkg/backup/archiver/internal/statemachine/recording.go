@@ -25,6 +25,12 @@ func (m *Machine) recording(e Event) {
 		m.join()
 	case UsersRead:
 		m.users = &e.Users
+	case AuthChecked:
+		m.authChecked(e.Users)
+	case Accused:
+		if m.live && slices.Contains(e.Members, m.end.Member) {
+			m.giveUpBase(ErrAccused)
+		}
 	case Answered:
 		if e.Revision > 0 && e.Revision < m.asked {
 			m.lost(wentBack(m.asked, e.Revision))
@@ -145,8 +151,14 @@ func (m *Machine) inspected(a Inspected) {
 	case a.Rival:
 		m.end.Writer = a.Writer
 		m.standBy()
-	case a.Emptied:
-		m.do(Trouble{ErrLost})
-		m.end.Taken = time.Time{} // so a new base is due
+	case a.Damaged:
+		m.giveUpBase(ErrDamaged)
 	}
+}
+
+// giveUpBase reports why the current base is unusable, and makes a new one due.
+func (m *Machine) giveUpBase(why error) {
+	m.do(Trouble{why})
+	m.end.Damaged = true
+	m.end.Taken = time.Time{}
 }

@@ -71,6 +71,10 @@ type (
 	}
 	// UsersRead precedes Answered, if the state of users, roles and authentication is known.
 	UsersRead struct{ Users archive.Users }
+	// AuthChecked is like UsersRead, but also occurs if the archiver may not read keys.
+	AuthChecked struct{ Users archive.Users }
+	// Accused precedes Answered, if other members than the connected one have the alarm CORRUPT.
+	Accused struct{ Members []string } // IDs in hexadecimal
 	// Saved is a result of TakeBase: a snapshot is on the local disk. After it was taken, the member had a
 	// Raft log of this cluster, which was at most Ahead entries ahead of the revision.
 	Saved struct {
@@ -106,7 +110,7 @@ type (
 		Rival   bool   // another archiver writes, and this one must stop
 		Writer  string // name of that archiver; "": unknown
 		Gone    bool   // the current base or archived changes were deleted
-		Emptied bool   // one of these objects exists without its content, so it cannot be stored again
+		Damaged bool   // one of these objects is cut short, and its name cannot be stored again
 	}
 	// Failed reports that an action has failed, or that the watch has ended.
 	Failed struct{ Err error }
@@ -173,9 +177,18 @@ var errUnlinked = errors.New("a new snapshot is not archived: the cluster has co
 // errSlept is returned if the process was suspended, although the connection still exists.
 var errSlept = errors.New("this process was not running for a while")
 
-// ErrLost is reported if archived objects are missing from the archive.
-var ErrLost = hint.New(errors.New("objects that this archiver has stored were deleted from the archive"),
-	"archiving continues, with a new snapshot if necessary. Find out who deleted them; in a versioned bucket, archive repair brings them back")
+// ErrLost is reported if archived objects are missing from the archive, or damaged.
+var ErrLost = hint.New(errors.New("objects that this archiver has stored were deleted from the archive, or damaged"),
+	"archiving continues, with a new snapshot if necessary. Find out who deleted or changed them; in a versioned bucket, archive repair brings them back")
+
+// Errors that are reported if the newest state is unusable until there is a new base.
+var (
+	ErrDamaged = fmt.Errorf("%w: one is cut short", ErrLost)
+	ErrNoRoot  = hint.New(errors.New("the cluster has enabled authentication, but the archived snapshot lacks the user root"),
+		"archiving continues with a new snapshot, for which the archiver needs a login with the role root")
+	ErrAccused = hint.New(errors.New("the archived snapshot is from a member that has the alarm CORRUPT now"),
+		"archiving continues with a new snapshot from another member")
+)
 
 // errOther returns the error for a cluster that must not write into this archive.
 func errOther(end *archive.Head, why string) error {

@@ -1,6 +1,10 @@
 package statemachine
 
-import "time"
+import (
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
+)
 
 const (
 	// minUsersPause is how many intervals must pass between two bases that are taken because users or roles have changed.
@@ -8,6 +12,18 @@ const (
 	// maxUsersPause limits how far that pause grows. It doubles with each base, as long as the users keep changing.
 	maxUsersPause = time.Hour
 )
+
+// authChecked reports if the cluster has enabled authentication, and a restore could not enable it.
+func (m *Machine) authChecked(users archive.Users) {
+	if !m.live {
+		return
+	}
+
+	m.end.Checked = &users
+	if m.end.LacksRoot() {
+		m.do(Trouble{ErrNoRoot})
+	}
+}
 
 // usersChanged reports whether the current base lacks a change of users, roles or authentication.
 func (m *Machine) usersChanged() bool { return m.users != nil && m.users.Contradicts(m.end.Users) }
