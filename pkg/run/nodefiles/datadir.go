@@ -199,7 +199,7 @@ func (n Node) saveServed(ctx context.Context, file string) error {
 		return nil
 	}
 	return n.withEtcd(ctx, func(client *etcdclient.Client) error {
-		_, err := client.Save(ctx, n.Live.Endpoint, file, etcdclient.SaveOptions{})
+		_, err := client.Save(ctx, n.Live.Endpoint, file, etcdclient.SaveOptions{AllowCorrupt: true})
 		return err
 	})
 }
