@@ -20,7 +20,7 @@ const (
 	SnapshotCorrupt   Code = "snapshot-corrupt"     // the snapshot is damaged
 	AlarmCorrupt      Code = "alarm-corrupt"        // the data may be from a member for which etcd had raised the alarm CORRUPT
 	NoTrailer         Code = "no-trailer"           // the snapshot has no SHA-256 at its end
-	SnapshotKept      Code = "snapshot-kept"        // save has not replaced a snapshot that may have better data than the new one
+	SnapshotKept      Code = "snapshot-kept"        // save has written FILE.rejected, because the data may be corrupt, or the old snapshot may be better
 	LogCorrupt        Code = "log-corrupt"          // a member's WAL is damaged
 	DataInUse         Code = "data-in-use"          // a running etcd uses the data directory
 	TargetNotEmpty    Code = "target-not-empty"     // the target of a restore is not an empty directory
