@@ -104,6 +104,7 @@ func TestRecoverFiles(t *testing.T) {
 		r.fixFiles(t, "at the data in /var/lib/etcd-restored", "loss")
 		requireText(t, s.kubectl(t, "-n", "kube-system", "get", "configmap", "kubeadm-config", "-o", "yaml"), "dataDir: /var/lib/etcd-restored")
 	})
+	step(t, "encryption and audit", r.testSafeguards)
 	step(t, "reboot", func(t *testing.T) {
 		s.PowerOff(t, s.node)
 		s.PowerOn(t, s.node)

@@ -177,7 +177,7 @@ func (h host) missing(configured []Mount, p string, seen []string) (all []Mount)
 	return all
 }
 
-func (h host) resolve(p string) []string { return resolveLinks(h.root, p) }
+func (h host) resolve(p string) []string { return LinkForms(h.root, p) }
 
 // dangling returns the target of the last symbolic link in a path if it does not exist, or else "".
 func (h host) dangling(p string) string {

@@ -9,13 +9,13 @@ import (
 
 // Locate returns where this program finds a path of the host whose root directory is root.
 func Locate(root, p string) string {
-	forms := resolveLinks(root, p)
+	forms := LinkForms(root, p)
 	return filepath.Join(root, "/", forms[len(forms)-1])
 }
 
-// resolveLinks returns a path in several forms: unchanged, and then after each symbolic link in it was replaced.
+// LinkForms returns a path in several forms: unchanged, and then after each symbolic link in it was replaced.
 // The targets of the links need not exist.
-func resolveLinks(root, p string) []string {
+func LinkForms(root, p string) []string {
 	// maxLinks is the number of symbolic links after which a path is not resolved further, because links can form a cycle.
 	const maxLinks = 16
 	forms := []string{path.Clean(p)}

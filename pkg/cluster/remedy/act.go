@@ -102,6 +102,7 @@ func (r *Remedy) ActionRisks() []Risk {
 		all.risk(Restart, slices.Contains(a.Risks, nodefix.Restart))
 		all.risk(Reconfigure, slices.Contains(a.Risks, nodefix.Reconfigure) || !slices.Contains(a.Risks, nodefix.Restart)) // so no action is without a risk
 		all.risk(Loss, slices.Contains(a.Risks, nodefix.Loss))
+		all.risk(Safeguards, slices.Contains(a.Risks, nodefix.Safeguards))
 		all.risk(Divergent, a.Kind == decision.MoveAside && r.Plane.Node(a.Node).HasWrites())
 	}
 	return all.Risks
@@ -150,7 +151,7 @@ func (r *Remedy) carryOut(ctx context.Context, f *fleet.Fleet, a *Action) error 
 }
 
 func (r *Remedy) task(a *Action) nodefix.Task {
-	t := nodefix.Task{Action: a.Decided(), Digest: a.Digest}
+	t := nodefix.Task{Action: a.Decided(), Digest: a.Digest, Peers: r.peersOf(a.Node)}
 	follows := func(kind decision.Kind) bool {
 		return slices.ContainsFunc(r.Actions[:slices.Index(r.Actions, a)], func(earlier *Action) bool {
 			return earlier.Node == a.Node && earlier.Kind == kind

@@ -58,11 +58,12 @@ const (
 
 	Restart     = Risk(nodefix.Restart)     // a program that is started or restarted may be stopped on purpose
 	Reconfigure = Risk(nodefix.Reconfigure) // files or the membership change
+	Safeguards  = Risk(nodefix.Safeguards)  // an API server loses settings for audit or admission
 )
 
 // Risks returns all risks.
 func Risks() []Risk {
-	return []Risk{Unproven, Repair, Loss, Backup, Divergent, Corrupt, OtherRun, OtherSource, Compaction, Restart, Reconfigure}
+	return []Risk{Unproven, Repair, Loss, Backup, Divergent, Corrupt, OtherRun, OtherSource, Compaction, Restart, Reconfigure, Safeguards}
 }
 
 // Remedy is the beginning of the advice for a control plane.

@@ -76,6 +76,8 @@ type APIServer struct {
 	BindAddress string   `json:"bindAddress,omitempty"` // absent if the flag is not set, or not known
 	Error       string   `json:"error,omitempty"`
 
+	Safeguards kubeadm.Safeguards `json:"safeguards,omitzero"` // for encryption, audit and admission; absent if there are none
+
 	Ready      *bool  `json:"ready,omitempty"`      // according to /readyz; absent if it was not asked, or if that is not known
 	ReadyError string `json:"readyError,omitempty"` // why it is not ready, or why that is not known
 	ReadyHint  string `json:"readyHint,omitempty"`  // remedy for readyError
@@ -229,6 +231,9 @@ func apiServerOf(f *node.Facts) APIServer {
 		BindAddress: bindAddress(f),
 		Stale:       f.Readiness.Stale,
 		StaleError:  notation.ErrorField(f.Readiness.StaleErr),
+	}
+	if file, _, err := f.Component(nodesetup.APIServerComponent); err == nil {
+		s.Safeguards = kubeadm.SafeguardsOf(file.Manifest)
 	}
 
 	if f.Readiness.Known {

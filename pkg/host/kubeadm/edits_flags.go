@@ -39,13 +39,11 @@ func named(all []flag, name string) []flag {
 	return slices.DeleteFunc(slices.Clone(all), func(f flag) bool { return f.name != name })
 }
 
-var (
-	// perMachineFlag matches names of flags whose value depends on the machine.
-	perMachineFlag = regexp.MustCompile(`^(advertise-address|secure-port|name|data-dir|initial-.+|force-new-cluster)$`)
-	// incompatible matches flags with which the rebuilt machine would not work: with --wal-dir, etcd would
-	// not use the restored log, and with --anonymous-auth=false, the API server rejects kubeadm's probes.
-	incompatible = regexp.MustCompile(`^--(wal-dir=.*|anonymous-auth=false)$`)
-)
+// perMachineFlag matches names of flags whose value depends on the machine.
+var perMachineFlag = regexp.MustCompile(`^(advertise-address|secure-port|name|data-dir|initial-.+|force-new-cluster)$`)
+
+// isIncompatible reports whether the rebuilt machine would not work with a flag. With --wal-dir, etcd would not use the restored log.
+func (f flag) isIncompatible() bool { return f.name == "wal-dir" || f.rejectsProbes() }
 
 // carryFlags adds the flags to the configuration that kubeadm would omit or write with another value.
 func (c *component) carryFlags() {
@@ -91,7 +89,7 @@ func (c *component) dropRemoved() {
 		if perMachineFlag.MatchString(f.name) {
 			return true
 		}
-		drop := incompatible.MatchString(f.String()) || c.isRemoved(f.value)
+		drop := f.isIncompatible() || c.isRemoved(f.value)
 		if drop {
 			c.revoke(f.String())
 		}
@@ -114,7 +112,7 @@ func (c *component) dropVariables() {
 			return false
 		}
 
-		drop := perMachineFlag.MatchString(f.name) || incompatible.MatchString(f.String()) || c.isRemoved(value)
+		drop := perMachineFlag.MatchString(f.name) || f.isIncompatible() || c.isRemoved(value)
 		if drop {
 			c.revoke(name + "=" + value)
 		}

@@ -20,6 +20,6 @@ func (n Node) APIServerManifest() (*staticpod.Manifest, error) {
 
 // EncryptionConfigPath returns the path of an API server's encryption configuration on its node, or "" if it has none.
 func EncryptionConfigPath(m *staticpod.Manifest) (string, error) {
-	_, path, err := m.FlagFile(nodesetup.APIServerComponent, "encryption-provider-config")
+	_, path, err := m.FlagFile(nodesetup.APIServerComponent, EncryptionFlag)
 	return path, err
 }

@@ -21,6 +21,16 @@ type Mirror struct {
 	Image string
 	Words []string // the command with its arguments
 	Ready bool     // the pod was ready with these settings
+
+	Mounts  []staticpod.Mount // they show where the node has the files in the flags
+	Volumes []staticpod.Volume
+}
+
+// Manifest returns a pod with the settings and the volumes of the mirror pod. It has no text.
+func (m *Mirror) Manifest(name string) *staticpod.Manifest {
+	c := m.Container(name)
+	c.Mounts = m.Mounts
+	return &staticpod.Manifest{Pod: staticpod.Pod{Name: name, Containers: []staticpod.Container{c}, Volumes: m.Volumes}}
 }
 
 // Container returns a container with the settings of the mirror pod.
@@ -92,7 +102,20 @@ func DecodeMirror(key string, value []byte, component string) *Mirror {
 		if len(c.EnvFrom) > 0 || slices.ContainsFunc(c.Env, isFlag) || slices.ContainsFunc(words, hasVariable) {
 			return nil
 		}
-		return &Mirror{Image: c.Image, Words: words, Ready: ready}
+		m := &Mirror{Image: c.Image, Words: words, Ready: ready}
+		m.addVolumes(c.VolumeMounts, pod.Spec.Volumes)
+		return m
 	}
 	return nil
+}
+
+func (m *Mirror) addVolumes(mounts []corev1.VolumeMount, volumes []corev1.Volume) {
+	for _, mount := range mounts {
+		m.Mounts = append(m.Mounts, staticpod.Mount{Volume: mount.Name, Path: mount.MountPath, SubPath: mount.SubPath, SubPathExpr: mount.SubPathExpr})
+	}
+	for _, v := range volumes {
+		if v.HostPath != nil {
+			m.Volumes = append(m.Volumes, staticpod.Volume{Name: v.Name, HostPath: v.HostPath.Path})
+		}
+	}
 }

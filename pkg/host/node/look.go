@@ -54,6 +54,7 @@ func Look(ctx context.Context, cfg Config) *Facts {
 		l.inspectMember(ctx, cfg.Member)
 	} else {
 		l.inspect(ctx)
+		l.spareNamed(ctx)
 	}
 	l.facts.Data.CheckErr = l.checkData(ctx)
 	l.facts.Data.Remains = l.remains(ctx)

@@ -19,11 +19,19 @@ func ReadCopy(path string, uid int) File {
 		return f
 	}
 
-	if owner, _ := durable.IDs(info); owner != uid || info.Mode().Perm()&0o022 != 0 {
-		f.Manifest, f.Err = nil, errors.New("another user can write it")
+	if f.Err = CheckOwner(info, uid); f.Err != nil {
+		f.Manifest = nil
 	}
 	f.Changed = changed(info)
 	return f
+}
+
+// CheckOwner returns an error unless a file belongs to a user, and no other user may write it.
+func CheckOwner(info fs.FileInfo, uid int) error {
+	if owner, _ := durable.IDs(info); owner != uid || info.Mode().Perm()&0o022 != 0 {
+		return errors.New("another user can write it")
+	}
+	return nil
 }
 
 // IsPod reports whether the file contains kubeadm's pod of a component.

@@ -210,6 +210,11 @@ func portsOf(urls string) (ports []string) {
 	return ports
 }
 
+// IsPod reports whether the file with a name contains a pod.
+func (f *Folder) IsPod(name string) bool {
+	return slices.ContainsFunc(f.Files, func(file File) bool { return file.Name == name && file.Manifest != nil })
+}
+
 // Has reports whether a pod in the container runtime belongs to a manifest. The kubelet names the pod after the
 // manifest and the node. So etcd-events-cp1 belongs to the manifest of etcd-events, if there is one, and not to that
 // of etcd.
@@ -262,6 +267,7 @@ type Finding struct {
 	Detail  string
 	Idle    bool   // the kubelet would run the same pods without the file
 	Other   string // for ProblemDuplicate: the other file with this pod
+	NamedBy string // for ProblemDuplicate: the link or the program that needs the file; "" if none is known
 }
 
 // Findings returns the files in the directory that have to be corrected or moved before a run moves manifests.
@@ -284,7 +290,7 @@ func (f *Folder) Findings() []Finding {
 			continue
 		}
 		if file.Manifest == nil {
-			add(problemOf(file.Err), !file.mayBeManifest(), "%v", file.Err)
+			add(problemOf(file.Err), !file.MayBeManifest(), "%v", file.Err)
 			continue
 		}
 
@@ -309,9 +315,9 @@ func (f *Folder) Findings() []Finding {
 	return findings
 }
 
-// mayBeManifest reports whether an unreadable file has the extension of a manifest, so that it is probably a manifest
+// MayBeManifest reports whether an unreadable file has the extension of a manifest, so that it is probably a manifest
 // with a mistake.
-func (f File) mayBeManifest() bool {
+func (f File) MayBeManifest() bool {
 	return slices.Contains([]string{".yaml", ".yml", ".json", ".manifest"}, strings.ToLower(filepath.Ext(f.Name)))
 }
 

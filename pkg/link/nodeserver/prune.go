@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/nodeprune"
@@ -90,7 +92,10 @@ func (s Server) findOld(ctx context.Context, r nodeapi.PruneRequest) (items []no
 	if !r.All {
 		runs = len(facts.Runs.Runs)
 	}
-	items, err = nodeprune.Find(nodeprune.Request{Folder: facts.Runs.Path, Runs: facts.Runs.Runs, Current: current, Names: r.Runs, All: r.All})
+	named := sync.OnceValue(func() *kubeadm.NamedFiles { return facts.NamedFiles(ctx, s.Node()) })
+	items, err = nodeprune.Find(nodeprune.Request{
+		Folder: facts.Runs.Path, Runs: facts.Runs.Runs, Current: current, Names: r.Runs, All: r.All, Host: s.Node(), Named: named,
+	})
 	return items, runs, err
 }
 

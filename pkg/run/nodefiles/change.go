@@ -18,7 +18,8 @@ import (
 // Node is the machine on which this program runs.
 type Node struct {
 	*node.Facts
-	Host kubeadm.Node
+	Host  kubeadm.Node
+	Peers []Peer // those that are ready come first
 }
 
 // Change describes an action, and can carry it out.
@@ -30,6 +31,7 @@ type Change struct {
 	Loses string    // the writes that etcd does not serve afterwards; "" if there are none
 
 	Restarts bool // it starts or restarts a program, too
+	Weakens  bool // the API server loses settings for audit or admission
 
 	// Do makes the change. keep is an empty directory for the copies of the old files.
 	Do func(ctx context.Context, keep string) error

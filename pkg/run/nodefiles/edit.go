@@ -2,6 +2,7 @@ package nodefiles
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -33,6 +34,20 @@ func (n Node) editPod(component string, file staticpod.File, edited *staticpod.M
 		}
 		return noderun.EditPod(ctx, n.Facts, component, file, func() error { return noderun.WriteManifest(file.Path, edited.Bytes()) })
 	}
+	return change, nil
+}
+
+// editGuarded is like editPod for a change of flags, to which the rules of a guard apply.
+func (g *guard) editGuarded(ctx context.Context, file staticpod.File, edited *staticpod.Manifest, does string) (*Change, error) {
+	edited, err := g.replacing(file).admit(ctx, edited)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrRefused, err)
+	}
+	change, err := g.editPod(g.component, file, edited, does)
+	if err != nil {
+		return nil, err
+	}
+	change.Weakens = g.dropsSafeguards(edited)
 	return change, nil
 }
 

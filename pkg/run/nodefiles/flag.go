@@ -32,7 +32,7 @@ func SetFlag(ctx context.Context, n Node, arg string) (*Change, error) {
 	if isUnit { // etcd only uses --force-new-cluster when it starts, so it keeps running
 		change, err = n.editUnit(ctx, flag.Component, file.Name, flag.Name, flag.Value, flag.Component != nodesetup.EtcdComponent)
 	} else {
-		change, err = n.setInPod(file, flag)
+		change, err = n.setInPod(ctx, file, flag)
 	}
 	if err != nil || flag.Component == nodesetup.EtcdComponent {
 		return change, err
@@ -90,7 +90,7 @@ func isNotHTTP(raw string) bool {
 	return err != nil || u.Host == "" || !slices.Contains([]string{"http", "https"}, u.Scheme)
 }
 
-func (n Node) setInPod(file staticpod.File, flag decision.Flag) (*Change, error) {
+func (n Node) setInPod(ctx context.Context, file staticpod.File, flag decision.Flag) (*Change, error) {
 	c, err := file.Manifest.Program(flag.Component)
 	if err != nil {
 		return nil, err
@@ -104,7 +104,7 @@ func (n Node) setInPod(file staticpod.File, flag decision.Flag) (*Change, error)
 	if flag.Value == "" {
 		does = "remove --" + flag.Name + " from " + file.Path
 	}
-	return n.editPod(flag.Component, file, edited, does)
+	return n.newGuard(flag.Component, n.Mirror(ctx, n.Host, flag.Component)).editGuarded(ctx, file, edited, does)
 }
 
 // publishFlags changes flags in kubeadm-config, from which an upgrade would write the old values again. It does not fail if

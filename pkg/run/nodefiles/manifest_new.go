@@ -19,7 +19,8 @@ import (
 )
 
 // fromMirror returns kubeadm's manifest with the image and the flags of a mirror pod.
-func (n Node) fromMirror(ctx context.Context, component string, mirror *kubeadm.Mirror) (*staticpod.Manifest, error) {
+func (n Node) fromMirror(ctx context.Context, known *trusted, mirror *kubeadm.Mirror) (*staticpod.Manifest, error) {
+	component := known.component
 	c := mirror.Container(component)
 	flags, err := c.ProgramFlags(component)
 	if err != nil {
@@ -64,7 +65,7 @@ func (n Node) fromMirror(ctx context.Context, component string, mirror *kubeadm.
 	if component == nodesetup.EtcdComponent {
 		adaptProbes(&pod.Spec.Containers[0], value("listen-metrics-urls") != "")
 	}
-	if err := n.mountFiles(pod, component); err != nil {
+	if err := known.mountFiles(pod, mirror.Manifest(component)); err != nil {
 		return nil, err
 	}
 
@@ -129,10 +130,11 @@ func adaptProbes(etcd *corev1.Container, hasMetricsPort bool) {
 	}
 }
 
-// mountFiles adds a volume for each file in a flag that kubeadm's volumes do not contain. The node must have it at the same path.
-func (n Node) mountFiles(pod *corev1.Pod, component string) error {
+// mountFiles adds a volume for each file in a flag that kubeadm's volumes do not contain. The node must have the file where the
+// volumes of the mirror pod show it, or else at the same path.
+func (t *trusted) mountFiles(pod *corev1.Pod, mirror *staticpod.Manifest) error {
 	container := &pod.Spec.Containers[0]
-	for _, word := range container.Command {
+	for _, word := range joinValues(container.Command) {
 		flag, file, _ := strings.Cut(word, "=")
 		if !path.IsAbs(file) || flag == "--etcd-prefix" || flag == "--etcd-servers-overrides" || strings.HasPrefix(file, "/dev/") {
 			continue
@@ -146,18 +148,44 @@ func (n Node) mountFiles(pod *corev1.Pod, component string) error {
 		}
 
 		isLog := flag == "--audit-log-path" || flag == "--log-outputs"
-		if isLog {
-			file = path.Dir(file)
+		at, host, err := t.volumeFor(mirror, file, isLog)
+		if err != nil {
+			return fmt.Errorf("the volume for %s of %s: %w", flag, t.component, err)
 		}
-		if _, err := os.Stat(n.Host.Path(file)); err != nil {
-			return fmt.Errorf("the volume for %s of %s is not known: %w", flag, component, err)
-		}
-
-		name := strings.TrimLeft(flag, "-")
 		writes := isLog || flag == "--wal-dir"
-		container.VolumeMounts = append(container.VolumeMounts, corev1.VolumeMount{Name: name, MountPath: file, ReadOnly: !writes})
-		source := corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: file}}
-		pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: name, VolumeSource: source})
+		addVolume(pod, container, strings.TrimLeft(flag, "-"), host, corev1.VolumeMount{MountPath: at, ReadOnly: !writes})
 	}
 	return nil
+}
+
+// volumeFor returns the paths in the container and on the node of the volume for a file. That is its directory for a log, and
+// if the mirror pod has that directory, because a configuration can name the files next to it.
+func (t *trusted) volumeFor(mirror *staticpod.Manifest, file string, isLog bool) (at, host string, err error) {
+	c := &mirror.Pod.Containers[0]
+	host, _ = mirror.HostPath(c, file) // "" without a volume
+	host = cmp.Or(host, file)
+	isSafe := t.isInDirs(host)
+	if isLog {
+		isSafe = t.isLog(host)
+	}
+	if host != file && !isSafe {
+		return "", "", fmt.Errorf("neither the node nor kubeadm-config confirms %s", host)
+	}
+
+	at = file
+	if dir, _ := mirror.HostPath(c, path.Dir(file)); isLog || dir == path.Dir(host) {
+		at, host = path.Dir(file), path.Dir(host)
+	}
+	if _, err := os.Stat(t.host.Resolve(host)); err != nil {
+		return "", "", errMissing(err)
+	}
+	return at, host, nil
+}
+
+// addVolume mounts a path of the node into a container of a pod.
+func addVolume(pod *corev1.Pod, c *corev1.Container, name, host string, mount corev1.VolumeMount) {
+	mount.Name = name
+	c.VolumeMounts = append(c.VolumeMounts, mount)
+	source := corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: host}}
+	pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: name, VolumeSource: source})
 }

@@ -1,7 +1,6 @@
 package nodefiles
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,24 +8,25 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/host/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 )
 
 var errNoMirror = errors.New("it is not in the data, or cannot be read")
 
-// checkedMirror returns the mirror pod of a component if its settings may go into a manifest, and the flags that were left out.
-func (n Node) checkedMirror(ctx context.Context, component string, copies []staticpod.File) (mirror *kubeadm.Mirror, dropped []string, err error) {
-	if mirror = n.Mirror(ctx, n.Host, component); mirror == nil {
-		return nil, nil, errNoMirror
+// checkedMirror returns the settings of a mirror pod that may go into a manifest, or why there are none. stored may be nil.
+func (t *trusted) checkedMirror(stored *kubeadm.Mirror) (*kubeadm.Mirror, error) {
+	if stored == nil {
+		return nil, errNoMirror
 	}
 
-	known := n.trustedFor(component, n.StoredConfig(ctx, n.Host), copies)
-	mirror.Words, dropped = known.withoutUnknownIssuer(mirror.Words)
-	if err := known.check(mirror.Container(component)); err != nil {
-		return nil, nil, err
+	mirror := *stored
+	mirror.Words = t.withoutUnknownIssuer(mirror.Words)
+	if err := t.check(mirror.Container(t.component)); err != nil {
+		return nil, err
 	}
-	return mirror, dropped, nil
+	return &mirror, nil
 }
 
 // trusted contains the settings of a component that do not come from its mirror pod, which any user with write access to
@@ -57,14 +57,20 @@ func (n Node) trustedFor(component string, stored []byte, copies []staticpod.Fil
 			t.addManifest(name, file.Manifest)
 		}
 	}
-	for _, pod := range n.Runtime.Pods {
-		if pod.Static && pod.Name == component+"-"+n.NodeName() {
-			for _, c := range pod.Containers {
-				t.images = append(t.images, c.Image)
-			}
-		}
+	for _, c := range n.containersOf(component) {
+		t.images = append(t.images, c.Image)
 	}
 	return t
+}
+
+// containersOf returns the containers that the runtime still has of a component's static pods, newest first.
+func (n Node) containersOf(component string) (all []cri.Container) {
+	for _, pod := range n.Runtime.Pods {
+		if pod.Static && pod.Name == component+"-"+n.NodeName() {
+			all = append(all, pod.Containers...)
+		}
+	}
+	return all
 }
 
 func (t *trusted) addManifest(component string, m *staticpod.Manifest) {

@@ -117,7 +117,12 @@ func (t *trusted) isSafe(name, value string) bool {
 	if strings.HasPrefix(name, "cluster-signing-") && strings.HasSuffix(name, "-cert-file") { // another CA could sign clients of etcd
 		return value == t.setup.PKI("ca.crt")
 	}
-	return !path.IsAbs(value) || slices.ContainsFunc(t.dirs, func(dir string) bool { return isWithin(dir, value) })
+	return !path.IsAbs(value) || t.isInDirs(value)
+}
+
+// isInDirs reports whether flags may name a file.
+func (t *trusted) isInDirs(file string) bool {
+	return slices.ContainsFunc(t.dirs, func(dir string) bool { return isWithin(dir, file) })
 }
 
 // usesTLS reports whether all URLs in a list have the scheme https.
@@ -145,21 +150,13 @@ const oidcIssuer = "oidc-issuer-url"
 
 // withoutUnknownIssuer returns a command without the flags for OIDC, unless their issuer is trusted. Administrators often add
 // these flags only to the manifest, and the cluster works without them.
-func (t *trusted) withoutUnknownIssuer(words []string) (kept, dropped []string) {
+func (t *trusted) withoutUnknownIssuer(words []string) []string {
 	joined := joinValues(words)
 	isUnknown := func(word string) bool {
 		return strings.HasPrefix(word, "--"+oidcIssuer+"=") && !slices.Contains(t.words, word)
 	}
 	if !slices.ContainsFunc(joined, isUnknown) {
-		return words, nil
+		return words
 	}
-
-	for _, word := range joined {
-		if strings.HasPrefix(word, "--oidc-") {
-			dropped = append(dropped, word)
-		} else {
-			kept = append(kept, word)
-		}
-	}
-	return kept, dropped
+	return slices.DeleteFunc(joined, func(word string) bool { return strings.HasPrefix(word, "--oidc-") })
 }

@@ -128,13 +128,13 @@ func TestForgedMirror(t *testing.T) {
 func TestUnknownIssuerIsLeftOut(t *testing.T) {
 	t.Parallel()
 	words := []string{"kube-apiserver", "--oidc-issuer-url", "https://login.example", "--v=2", "--oidc-client-id=a"}
-	kept, dropped := new(trusted).withoutUnknownIssuer(words)
-	if !slices.Equal(kept, []string{"kube-apiserver", "--v=2"}) || len(dropped) != 2 {
-		t.Errorf("kept %q, dropped %q", kept, dropped)
+	kept := new(trusted).withoutUnknownIssuer(words)
+	if !slices.Equal(kept, []string{"kube-apiserver", "--v=2"}) {
+		t.Errorf("kept %q", kept)
 	}
 
 	known := trusted{words: []string{"--oidc-issuer-url=https://login.example"}}
-	if kept, _ := known.withoutUnknownIssuer(words); !slices.Equal(kept, words) {
+	if kept := known.withoutUnknownIssuer(words); !slices.Equal(kept, words) {
 		t.Errorf("with a trusted issuer: %q", kept)
 	}
 }

@@ -118,7 +118,7 @@ func editConfigMap(ctx context.Context, c *apiserver.Client, keep, namespace, na
 		if err != nil || string(edited) == value {
 			return value, err
 		}
-		return string(edited), keepText(keep, path.Join("configmaps", name, path.Base(key)), []byte(value))
+		return string(edited), keepText(keep, path.Join(node.KeptConfigMaps, name, path.Base(key)), []byte(value))
 	})
 }
 

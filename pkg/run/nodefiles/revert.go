@@ -43,5 +43,5 @@ func (n Node) revertTo(ctx context.Context, known *trusted, mirror *kubeadm.Mirr
 	if err != nil {
 		return nil, fmt.Errorf("%w: the mirror pod of %s: %w", ErrRefused, component, err)
 	}
-	return n.editPod(component, file, edited, "revert the image and the flags in "+file.Path)
+	return n.newGuard(component, mirror).editGuarded(ctx, file, edited, "revert the image and the flags in "+file.Path)
 }

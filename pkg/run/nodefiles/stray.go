@@ -22,6 +22,9 @@ func MoveStray(ctx context.Context, n Node, name string) (*Change, error) {
 	if at < 0 {
 		return nil, refuse("%q is not a stray file in %s", name, n.Manifests.Path)
 	}
+	if by := n.Manifests.Findings[at].NamedBy; by != "" {
+		return nil, hint.New(refuse("%s needs %s", by, name), "keep one regular file for each pod: ls -la %s", hint.Path(n.Manifests.Path))
+	}
 	stray := n.file(name)
 	kept := n.file(n.Manifests.Findings[at].Other)
 
@@ -51,8 +54,17 @@ func MoveStray(ctx context.Context, n Node, name string) (*Change, error) {
 	}
 	if component == nodesetup.EtcdComponent {
 		if err := n.checkRemaining(ctx, node.EtcdOf(stray), node.EtcdOf(kept)); err != nil {
-			return nil, hint.New(fmt.Errorf("%w: %s: %w", ErrRefused, kept.Path, err), "move the wrong file out of the directory; to compare them: diff %s %s", hint.Path(kept.Path), hint.Path(stray.Path))
+			return nil, errWrongFile(kept, stray, err)
 		}
+	}
+
+	if !n.Manifests.Findings[at].Idle {
+		g := n.newGuard(component, n.Mirror(ctx, n.Host, component)).replacing(stray)
+		g.working = append(g.working, g.written...) // the kubelet may run the stray file
+		if err := g.checkUnchanged(ctx, kept.Manifest); err != nil {
+			return nil, errWrongFile(kept, stray, err)
+		}
+		change.Weakens = g.dropsSafeguards(kept.Manifest)
 	}
 
 	change.Does += ", which restarts " + component + " from " + kept.Name
@@ -62,6 +74,12 @@ func MoveStray(ctx context.Context, n Node, name string) (*Change, error) {
 		return noderun.EditPod(ctx, n.Facts, component, kept, func() error { return remove(keep) })
 	}
 	return change, nil
+}
+
+// errWrongFile returns the refusal to move a stray file, because the manifest that would remain has a problem.
+func errWrongFile(kept, stray staticpod.File, problem error) error {
+	return hint.New(fmt.Errorf("%w: %s: %w", ErrRefused, kept.Path, problem),
+		"move the wrong file out of the directory; to compare them: diff %s %s", hint.Path(kept.Path), hint.Path(stray.Path))
 }
 
 // file returns a file in the manifest directory, or the zero value.

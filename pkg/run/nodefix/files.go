@@ -14,12 +14,13 @@ import (
 // does, or does again. So members restart one at a time.
 func planFiles(action func(context.Context, nodefiles.Node, string) (*nodefiles.Change, error)) func(context.Context, *Node, Task) (*Plan, error) {
 	return func(ctx context.Context, n *Node, t Task) (*Plan, error) {
-		change, err := action(ctx, nodefiles.Node{Facts: n.Facts, Host: n.Host}, t.Arg)
+		change, err := action(ctx, nodefiles.Node{Facts: n.Facts, Host: n.Host, Peers: t.Peers}, t.Arg)
 		if err != nil {
 			return nil, hint.Default(err, "make the change yourself, then: %s", hint.Again())
 		}
 
 		p := &Plan{Does: change.Does, State: change.State, Since: change.Since, Lines: change.Lines, Loses: change.Loses, Do: change.Do}
+		p.Weakens = change.Weakens
 		if change.Restarts {
 			p.Second = Restart
 		}

@@ -36,6 +36,7 @@ const (
 	Restart     Risk = "restart"     // it starts, stops or restarts a program, which may be in its state on purpose
 	Reconfigure Risk = "reconfigure" // it changes files or the membership
 	Loss        Risk = "loss"        // etcd starts with older data than the node has
+	Safeguards  Risk = "safeguards"  // an API server loses settings for audit or admission
 )
 
 // Task is an action for this node. A change of the membership is about Action.Node, which may be another node.
@@ -47,7 +48,8 @@ type Task struct {
 	Digest       string // of the preview that the user has accepted
 	AcceptsLoss  bool   // the user has accepted the risk Loss for this node
 
-	Ignore []string // for Preflight: the checks whose errors do not count
+	Ignore []string         // for Preflight: the checks whose errors do not count
+	Peers  []nodefiles.Peer // the API servers of the other nodes, the ready ones first
 }
 
 // Plan describes an action, and can carry it out.
@@ -58,6 +60,8 @@ type Plan struct {
 	Lines  []string  // details that the user reads first, such as the text of a new file
 	Loses  string    // the writes that etcd does not serve afterwards; "" if there are none
 	Second Risk      // in addition to the risk of its row; "" if there is none
+
+	Weakens bool // the action has the risk Safeguards
 
 	// Do does the work. keep is an empty directory for copies of the files that it changes, or "" without the risk Reconfigure.
 	Do func(ctx context.Context, keep string) error
@@ -124,7 +128,7 @@ func (n *Node) Do(ctx context.Context, t Task) (kept string, err error) {
 		return "", p.Do(ctx, "")
 	}
 
-	keep := filepath.Join(runs.Path, "kept-"+notation.RandomRunID(time.Now()))
+	keep := filepath.Join(runs.Path, node.KeptPrefix+notation.RandomRunID(time.Now()))
 	if err := errors.Join(durable.FS{}.Mkdir(keep), durable.FS{}.SyncDir(runs.Path)); err != nil {
 		return "", fmt.Errorf("create a directory for copies: %w", err)
 	}
@@ -177,9 +181,12 @@ func (p *Plan) risks(kind decision.Kind) []Risk {
 	if p.Loses != "" {
 		risks = append(risks, Loss)
 	}
+	if p.Weakens {
+		risks = append(risks, Safeguards)
+	}
 	return risks
 }
 
 func (p *Plan) digest() string {
-	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q", p.Does, p.Lines, p.Second)))
+	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q %t", p.Does, p.Lines, p.Second, p.Weakens)))
 }

@@ -8,6 +8,7 @@
 //   - the directories that etcd uses, and their parent directories;
 //   - the barriers at the earlier paths of these directories (I11);
 //   - files in old directories that are not etcd's;
+//   - the copy of a file that the node's configuration names, and that is missing in its place;
 //   - directories that an unfinished run needs;
 //   - the old data of the newest run, unless the user names that run;
 //   - the newest run itself, which records the highest known revision.
@@ -32,7 +33,7 @@ const (
 	Snapshot Kind = "snapshot" // a snapshot of old data
 	Run      Kind = "run"      // a run's plan, journal and original manifests
 	Keys     Kind = "keys"     // private keys of the cluster's CAs, which older versions left in the run of a rebuild
-	Copies   Kind = "copies"   // the files that an action of recover has replaced, which can include private keys
+	Copies   Kind = "copies"   // the files that an action of recover has replaced or moved, which can include private keys
 	other    Kind = "other"    // a file or directory of another program in old data; it always stays
 )
 

@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/host/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
+	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderebuild"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderejoin"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
@@ -30,6 +31,9 @@ type Request struct {
 	Current []string          // directories in etcd's manifest
 	Names   []string          // names of runs or IDs of their plans; none: all runs
 	All     bool              // also the runs themselves
+
+	Host  kubeadm.Node
+	Named func() *kubeadm.NamedFiles // is only called if the last copy of a file is found; nil: no file is named
 }
 
 // Find returns what the selected runs have left, the oldest first. It leaves out what no longer exists. A run

@@ -62,7 +62,8 @@ The risks for --accept are:
   compaction    old revisions of a full database remain only in a snapshot
   restart       a program is started, stopped or restarted, although it may be
                 stopped on purpose
-  reconfigure   files of a node or the members of the cluster change`,
+  reconfigure   files of a node or the members of the cluster change
+  safeguards    an API server loses settings for audit or admission`,
 		Example: `  # With the API server down: over ssh, or on the only node
   kubectl etcd-restore recover --ssh root@cp1,root@cp2,root@cp3
   sudo kubectl etcd-restore recover --local

@@ -258,11 +258,13 @@ var riskTexts = map[remedy.Risk]string{
 	remedy.Loss:        "some data is lost, or newer data is set aside",
 	remedy.Backup:      "writes after the restored data are lost",
 	remedy.Divergent:   "the wrong history or cluster may be kept",
+	remedy.Corrupt:     "the data has the alarm CORRUPT",
 	remedy.OtherRun:    "another user or command may have begun it",
 	remedy.OtherSource: "the source is not the backup you named",
 	remedy.Compaction:  "old revisions remain only in a snapshot",
 	remedy.Restart:     "a program may have been stopped on purpose",
 	remedy.Reconfigure: "files or the members change",
+	remedy.Safeguards:  "audit or admission settings are removed",
 }
 
 // describeRisks returns a line for each risk.
