@@ -27,9 +27,13 @@ func TestEtcdGuide(t *testing.T) {
 		c.CatchUp(t)
 		g := followGuide(t, c)
 
+		// The result of --all-members has served at these addresses, with a higher revision (I5).
+		g.paste([]string{strings.TrimSpace(g.steps[0]) + " || code=$?", `test "$code" = 6`})
+
+		anotherMachine := "export XDG_STATE_HOME=" + t.TempDir()
 		for _, m := range c.Members {
 			command := strings.Replace(g.steps[0], "--name m1", "--name "+m.Name, 1)
-			g.paste([]string{command})
+			g.paste([]string{anotherMachine, command})
 		}
 		g.requireCluster(".", requireGuideBump)
 	})
