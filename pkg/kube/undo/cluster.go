@@ -34,6 +34,8 @@ type Cluster struct {
 	RestoreStatus bool
 	// AllowOtherCluster lets plans copy objects from the snapshot of another cluster, or of an unknown one.
 	AllowOtherCluster bool
+	// AllowDataLoss lets plans restore the items that would fail with ErrMayLose.
+	AllowDataLoss bool
 	// KubectlFlags and HelmFlags select this cluster in the commands in notes and warnings. They begin with a space.
 	KubectlFlags, HelmFlags string
 

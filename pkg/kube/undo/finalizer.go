@@ -119,7 +119,7 @@ func (s *finalizerSearch) check(ctx context.Context, i *Item, grants []grant) ([
 	}
 
 	account := i.account()
-	var hidden []string
+	var hidden, failing []string
 	for _, g := range grants {
 		if !g.enabledBy(i, account) {
 			continue
@@ -129,7 +129,9 @@ func (s *finalizerSearch) check(ctx context.Context, i *Item, grants []grant) ([
 			return nil, err
 		}
 		i.completes = append(i.completes, found...)
-		hidden = append(hidden, s.hiddenFrom(g)...)
+		forbidden, others := s.unlisted(g)
+		hidden = append(hidden, forbidden...)
+		failing = append(failing, others...)
 	}
 
 	if len(i.completes) > 0 && i.puts() {
@@ -140,17 +142,25 @@ func (s *finalizerSearch) check(ctx context.Context, i *Item, grants []grant) ([
 		i.fail(fmt.Sprintf("it is held back, because it may let a controller complete the deletion of %s, which you may not list. "+
 			"Repeat this command as an administrator", slices.Min(hidden)))
 	}
+	if len(failing) > 0 && i.puts() {
+		s.risk(i, fmt.Sprintf("it may let a controller complete the deletion of %s, which cannot be listed", slices.Min(failing)))
+	}
 	return append(awaited, i.completes...), nil
 }
 
-// hiddenFrom returns the searched resources that a controller with a grant may change, and that the user may not list.
-func (s *finalizerSearch) hiddenFrom(g grant) (resources []string) {
+// unlisted returns the searched resources that a controller with a grant may change, and that cannot be listed: those that the
+// user may not list, and those whose list fails for another reason.
+func (s *finalizerSearch) unlisted(g grant) (forbidden, failing []string) {
 	for at, l := range s.found {
-		if at.namespace == g.binding.Namespace && g.allows(at.resource) && l.partial && apierrors.IsForbidden(l.refused) {
-			resources = append(resources, at.resource.String())
+		switch {
+		case at.namespace != g.binding.Namespace || !g.allows(at.resource) || !l.partial:
+		case apierrors.IsForbidden(l.refused):
+			forbidden = append(forbidden, at.resource.String())
+		default:
+			failing = append(failing, at.resource.String())
 		}
 	}
-	return resources
+	return forbidden, failing
 }
 
 // completedWith returns the deletions that a controller with a grant may complete. Listing everything would take too

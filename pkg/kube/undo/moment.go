@@ -37,6 +37,8 @@ type Moment struct {
 	Release string
 	// Repair is the revision of the last change, if BeforeMistake has ignored it because it is a repair. Otherwise it is 0.
 	Repair int64
+	// RepairInDoubt is true if another client than undo has made that change, so that it may be the mistake.
+	RepairInDoubt bool
 }
 
 // Has reports whether the snapshot contains a selected object that was not being deleted, and that a user would miss.

@@ -3,11 +3,8 @@ package undo
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
-
-	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/etcd-restore/etcd-restore/pkg/backup/undosource"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/kubeobject"
@@ -104,6 +101,9 @@ func (c *Cluster) plan(ctx context.Context, s Snapshot, selected []*Item, force 
 		return nil, originErr
 	}
 
+	if err := g.checkFields(); err != nil {
+		return nil, err
+	}
 	if err := g.checkDeletions(ctx); err != nil {
 		return nil, err
 	}
@@ -119,7 +119,6 @@ func (c *Cluster) plan(ctx context.Context, s Snapshot, selected []*Item, force 
 	}
 	g.warnOfUnseen()
 	p.Warnings = append(p.Warnings, revertWarnings(p.Items)...)
-	p.compareVersions()
 	return p, nil
 }
 
@@ -204,18 +203,3 @@ func (p *Plan) propagate() {
 
 	checkOwners(p.Items)
 }
-
-// compareVersions adds a warning if the API server is newer than the types with which this program decodes objects.
-func (p *Plan) compareVersions() {
-	info, err := p.cluster.discovery.ServerVersion()
-	if err != nil { // the other requests have the same error, if it matters
-		return
-	}
-	if server, err := version.ParseGeneric(info.GitVersion); err == nil && server.Minor() > knownMinor {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("the API server is %s, and this program only reads the fields of Kubernetes 1.%d from a snapshot: "+
-			"newer fields of built-in kinds are not restored", info.GitVersion, knownMinor))
-	}
-}
-
-// knownMinor is the minor version of k8s.io/api in go.mod.
-const knownMinor = 37

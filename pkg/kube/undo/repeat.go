@@ -13,9 +13,10 @@ import (
 )
 
 // BeforeMistake is like Before, for a snapshot of the current state of the cluster. It does not take a repair for the
-// mistake: a write of an earlier undo, or another write that returns an object to an earlier state. If the history ends
-// with repairs, it returns the moment that it would have returned before them. So a second undo changes nothing, and an
-// interrupted one is continued. If that moment would revert one of the repairs, it returns the revision of the index.
+// mistake: a write of an earlier undo, or another write that returns an object to an earlier state, unless undo has
+// reverted that state. If the history ends with repairs, it returns the moment that it would have returned before them. So a
+// second undo changes nothing, and an interrupted one is continued. If that moment would revert one of the repairs, it
+// returns the revision of the index.
 func (s Snapshot) BeforeMistake(ctx context.Context, want Selection) (Moment, error) {
 	edits, err := s.edits(ctx, want)
 	if err != nil {
@@ -50,6 +51,7 @@ func (s Snapshot) BeforeMistake(ctx context.Context, want Selection) (Moment, er
 	}
 	if last := repairs[len(repairs)-1]; !last.creates {
 		m.Repair = last.revision
+		m.RepairInDoubt = !last.byUndo
 	}
 	return m, nil
 }
@@ -63,7 +65,8 @@ type editID struct {
 // edit is a deletion, a change of the fields that users write, or a creation that repairs a deletion.
 type edit struct {
 	editID
-	repairs  bool    // undo has made it, or it returns the object to an earlier state
+	repairs  bool    // undo has made it, or it returns the object to an earlier state that undo has not reverted
+	byUndo   bool    // undo has made it
 	creates  bool    // the object did not exist before
 	made     bool    // a controller recreates the object
 	versions []stage // of the object, the oldest first, up to this edit
@@ -73,6 +76,7 @@ type edit struct {
 type stage struct {
 	from int64
 	digest
+	reverted bool // undo has replaced it
 }
 
 // edits returns the edits of the selected objects, the oldest first.
@@ -142,10 +146,14 @@ func (s Snapshot) editsOf(history []historyEntry, want Selection) (edits []edit,
 			if was != nil && now == versions[len(versions)-1].digest {
 				break
 			}
-			repairs := isByUndo(was, is) || slices.ContainsFunc(versions, func(c stage) bool { return c.digest == now })
-			versions = append(versions, stage{e.Mod, now})
+			byUndo := isByUndo(was, is)
+			if byUndo && was != nil {
+				versions[len(versions)-1].reverted = true
+			}
+			repairs := byUndo || isEarlierState(now, versions)
+			versions = append(versions, stage{from: e.Mod, digest: now})
 			if e.Mod > s.Index.Compacted && (repairs || was != nil) {
-				edits = append(edits, edit{editID: id, repairs: repairs, creates: was == nil, made: !isWorthRestoring(is), versions: versions})
+				edits = append(edits, edit{editID: id, repairs: repairs, byUndo: byUndo, creates: was == nil, made: !isWorthRestoring(is), versions: versions})
 			}
 		}
 		was = is
@@ -155,6 +163,16 @@ func (s Snapshot) editsOf(history []historyEntry, want Selection) (edits []edit,
 		return nil, nil
 	}
 	return edits, nil
+}
+
+// isEarlierState reports whether an object has had this content, and undo has not reverted it the last time.
+func isEarlierState(content digest, versions []stage) bool {
+	for _, earlier := range slices.Backward(versions) {
+		if earlier.digest == content {
+			return !earlier.reverted
+		}
+	}
+	return false
 }
 
 // isByUndo reports whether undo has written the version is. was is the previous version, or nil. This also recognizes a repair

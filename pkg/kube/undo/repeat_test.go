@@ -24,6 +24,9 @@ func TestBeforeMistake(t *testing.T) {
 		{"two changes, the last one undone", "a1 a2 | a3 a2", true},
 		{"two changes, both undone", "a1 a2 a3 a1 |", true},
 		{"the mistake is made again", "a1 a2 a1 a2 |", true},
+		{"the mistake is made again after undo", "a1 a2 a1! | a2", false},
+		{"and is undone again", "a1 a2 a1! | a2 a1!", true},
+		{"the mistake is made again after a compaction", "a1 a2 # a1! | a2", false},
 		{"a webhook alters the repair", "a1 a2 a3! |", true},
 		{"an interrupted undo of two objects", "a1 b1 | a2 b2 a1", true},
 		{"a new mistake after a repair", "a1 b1 a2 a1 | b2", false},
@@ -55,6 +58,9 @@ func TestBeforeMistake(t *testing.T) {
 		got, err := s.at(0).BeforeMistake(t.Context(), within(namespace, false))
 		if got.Revision != want || (err != nil) != (want == 0) || (got.Repair > 0) != tc.repair {
 			t.Errorf("%s: %+v, %v, want revision %d", tc.name, got, err, want)
+		}
+		if byUndo := strings.HasSuffix(strings.TrimSuffix(tc.steps, " |"), "!"); got.RepairInDoubt != (tc.repair && !byUndo) {
+			t.Errorf("%s: %+v, although undo has made the last change: %t", tc.name, got, byUndo)
 		}
 	}
 }

@@ -72,19 +72,11 @@ func TestServe(t *testing.T) {
 	}
 }
 
-// TestNewerServer checks the warning about fields that this program does not know, and that it follows go.mod.
-func TestNewerServer(t *testing.T) {
+// TestKnownMinor checks that knownMinor follows go.mod.
+func TestKnownMinor(t *testing.T) {
 	t.Parallel()
 	modules, err := os.ReadFile("../../../go.mod")
 	if err != nil || !strings.Contains(string(modules), fmt.Sprintf("k8s.io/api v0.%d.", knownMinor)) {
 		t.Errorf("knownMinor is not the version of k8s.io/api: %v", err)
-	}
-	for minor, want := range map[int]int{knownMinor: 0, knownMinor + 1: 1} {
-		server := httptest.NewServer(api{t, map[string]any{"/version": map[string]any{"gitVersion": fmt.Sprintf("v1.%d.0+k3s1", minor)}}})
-		p := &Plan{cluster: clusterAt(t, server.URL)}
-		if p.compareVersions(); len(p.Warnings) != want {
-			t.Errorf("1.%d: %q", minor, p.Warnings)
-		}
-		server.Close()
 	}
 }

@@ -77,7 +77,10 @@ that unblock it, and their risks.
 Exit code 0 means that the selected objects are as they were, except for the
 differences shown. It is 4, even in a dry run, if an object cannot be restored
 or read, or if a PVC's old volume exists but is not bound to it. With --yes, it
-is also 4 if nothing was restored although existing objects differ.`,
+is also 4 if nothing was restored although existing objects differ, or although
+the last change may be the mistake. Without --revision or @MOMENT, it is 4 if
+there is nothing to restore although the history has deleted objects that are
+still missing, or because the last part of an archive has no deletion.`,
 		Example: `  # A namespace was just deleted, and there is no backup
   kubectl etcd-restore undo live namespaces/shop
 
@@ -136,6 +139,7 @@ type UndoOptions struct {
 	Force         bool
 	Status        bool // restore the status of custom resources
 	OtherCluster  bool // copy the objects of another cluster, or of an unknown one
+	AllowDataLoss bool // restore objects although fields or the data of a deletion in progress may be lost
 	Yes           bool
 	Nodes         cli.ClusterOptions // how to connect to the nodes, for etcd's history and the encryption keys
 
@@ -151,6 +155,8 @@ type UndoOptions struct {
 	typedSource string // the first argument, before a temporary snapshot has replaced it
 
 	repairCommand string // reverts the last change, which only returned an object to an earlier state; "": there is no such change
+	repairInDoubt bool   // another client than undo has made that change
+	doubt         error  // why a result without writes is not a success; nil: it is one
 
 	scanned   bool     // the history was searched for encrypted objects
 	moreHosts []string // that a suggested command adds to --ssh
@@ -168,6 +174,7 @@ func (o *UndoOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&o.Force, "force", false, "replace existing objects that differ")
 	fs.BoolVar(&o.Status, "restore-status", false, "also restore the status of custom resources")
 	fs.BoolVar(&o.OtherCluster, "allow-other-cluster", false, "copy the objects even if the snapshot is from another cluster")
+	fs.BoolVar(&o.AllowDataLoss, "allow-data-loss", false, "also restore objects that lose fields of a newer Kubernetes, and controllers whose resources cannot be listed")
 	fs.BoolVarP(&o.Yes, "yes", "y", false, "restore the objects instead of only showing them")
 }
 
@@ -253,6 +260,7 @@ type planner func(context.Context, *undo.Cluster) (*undo.Plan, error)
 // change.
 func (o *UndoOptions) choose(ctx context.Context, f *snapshot.File, opts kubeobject.Options) (undo.Snapshot, planner, error) {
 	if o.Change == 0 {
+		chooses := o.leavesStateToUndo()
 		s, want, err := o.findState(ctx, f, opts)
 		if err == nil {
 			err = o.warnOfReplacement(ctx, s, want)
@@ -266,6 +274,9 @@ func (o *UndoOptions) choose(ctx context.Context, f *snapshot.File, opts kubeobj
 		})
 		return s, func(ctx context.Context, c *undo.Cluster) (*undo.Plan, error) {
 			plan, err := find(ctx, c)
+			if err == nil && chooses {
+				err = o.findDoubt(ctx, c, s, want, plan)
+			}
 			if err != nil {
 				return nil, err
 			}
@@ -326,6 +337,7 @@ func (o *UndoOptions) undo(ctx context.Context, config *rest.Config, s undo.Snap
 	cluster := undo.NewCluster(clients.Discovery, clients.Dynamic)
 	cluster.RestoreStatus = o.Status
 	cluster.AllowOtherCluster = o.OtherCluster
+	cluster.AllowDataLoss = o.AllowDataLoss
 	cluster.KubectlFlags = o.Connection()
 	cluster.HelmFlags = o.helmFlags()
 

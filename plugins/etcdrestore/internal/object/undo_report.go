@@ -62,6 +62,8 @@ type undoReport struct {
 	forbidden     bool                            // advice explains how to check permissions
 	lacksKeys     bool                            // advice explains how to get the encryption keys
 	usesKMS       bool                            // advice explains what to do about a KMS
+	mayLose       bool                            // advice has the command that accepts a loss
+	doubt         error                           // see UndoOptions
 	doomed        bool                            // Commands keep the data of volumes
 }
 
@@ -96,7 +98,7 @@ func (o *UndoOptions) commandIn(namespace string, revision int64) string {
 	c := hint.Plugin("undo", o.Snapshot).With(o.Chosen...).Flag("n", namespace).Flag("l", o.Selector).
 		Flag(cli.ProviderConfigFlag, o.configFile()).Flag("etcd-prefix", o.Prefix).
 		Flag("revision", revisionWord(revision)).Flag("change", revisionWord(o.Change)).
-		When(o.Force, "force").When(o.Status, "restore-status").When(o.OtherCluster, "allow-other-cluster")
+		When(o.Force, "force").When(o.Status, "restore-status").When(o.OtherCluster, "allow-other-cluster").When(o.AllowDataLoss, "allow-data-loss")
 	if usesNodes := o.Snapshot == nodeapi.FromLive || o.configFile() == ""; usesNodes {
 		c = c.Via(o.Nodes.Way(o.moreHosts...))
 	}
@@ -115,7 +117,7 @@ func newUndoReport(o *UndoOptions, server string, state *kubeobject.Index) (*und
 	r := &undoReport{
 		TypeMeta: cli.Kind("Undo"), Snapshot: o.Snapshot, Revision: state.Revision, Change: o.Change, Server: server, DryRun: !o.Yes,
 		Objects: []undoFact{}, Warnings: notation.ListField(o.warnings), command: o.command(o.Revision), force: o.Force, moment: o.moment, Changes: changeFacts(o.changes),
-		connection: o.Connection(), options: o, state: state, RepairCommand: o.repairCommand,
+		connection: o.Connection(), options: o, state: state, RepairCommand: o.repairCommand, doubt: o.doubt,
 	}
 
 	for _, c := range o.earlier {
@@ -187,6 +189,13 @@ func (r *undoReport) advise(i *undo.Item) {
 			command += " -n " + output.Quote(i.Namespace)
 		}
 		r.advice = append(r.advice, "to list your permissions: "+command+r.connection, r.options.lockedOutAdvice())
+	}
+
+	if errors.Is(i.Cause, undo.ErrMayLose) && !r.mayLose {
+		r.mayLose = true
+		anyway := *r.options
+		anyway.AllowDataLoss = true
+		r.advice = append(r.advice, "to accept the risk of data loss, preview that: "+anyway.command(anyway.Revision))
 	}
 
 	r.adviseOnKeys(i)
@@ -308,7 +317,7 @@ func (r *undoReport) failure(err error) error {
 		what = "differed, and stayed unchanged"
 		next = "check the differences, and then run the commands with --force above"
 	case n == 0:
-		return nil
+		return r.doubt
 	case n == len(r.denied()):
 		what = "could not be read"
 		next = "repeat the command as a user with more permissions"

@@ -123,7 +123,7 @@ func (r *undoReport) printRest(p *output.Page) {
 // printNothing explains a result without any object to restore.
 func (r *undoReport) printNothing(p *output.Page) {
 	switch {
-	case r.count(undo.Same, undo.Leave) < len(r.Objects):
+	case r.count(undo.Same, undo.Leave) < len(r.Objects) || r.doubt != nil:
 	case r.count(undo.Same) == 0 || r.missedCommand != "":
 		p.Section("Nothing to restore: objects are left out for the reasons above.")
 	case r.Change > 0:

@@ -72,6 +72,7 @@ func (o *UndoOptions) findState(ctx context.Context, f *snapshot.File, opts kube
 		revert := *o
 		revert.Change = earlier.Repair
 		o.repairCommand = revert.command(0)
+		o.repairInDoubt = earlier.RepairInDoubt
 	}
 	if earlier.Revision == s.Index.Revision {
 		return s, want, nil
