@@ -26,16 +26,17 @@ import (
 func Examine(ctx context.Context, cfg Config) (*Report, error) {
 	cfg.Progress = noProgress{}
 	cfg.Output = ""
-	if isFile(cfg) {
-		return salvageFile(ctx, cfg)
+	return salvageBest(ctx, cfg)
+}
+
+// DryRun is like [Examine], and also returns the errors with which [Run] refuses cfg.Output, or asks for a decision.
+func DryRun(ctx context.Context, cfg Config) (*Report, error) {
+	if err := checkOutput(cfg); err != nil {
+		return nil, err
 	}
-	e, err := prepare(ctx, cfg)
-	defer e.close()
-	if err != nil {
-		return salvageWithoutLog(ctx, cfg, err)
-	}
-	r := e.report(cfg)
-	return r, e.checkUsable()
+	cfg.OutputInHints = cmp.Or(cfg.OutputInHints, cfg.Output)
+	cfg.dryRun = true
+	return Examine(ctx, cfg)
 }
 
 // Run writes a snapshot to cfg.Output. The file appears when it is complete, verified and synced. If an error
@@ -60,6 +61,11 @@ func run(ctx context.Context, cfg Config) (*Report, error) {
 	if err := checkOutput(cfg); err != nil {
 		return nil, err
 	}
+	return salvageBest(ctx, cfg)
+}
+
+// salvageBest chooses the data, and writes it unless cfg.Output is "".
+func salvageBest(ctx context.Context, cfg Config) (*Report, error) {
 	if isFile(cfg) {
 		return salvageFile(ctx, cfg)
 	}
@@ -71,10 +77,10 @@ func run(ctx context.Context, cfg Config) (*Report, error) {
 	}
 
 	r := e.report(cfg)
-	if err := e.checkUsable(); err != nil {
+	if err := e.checkUsable(); err != nil || cfg.onlyExamines() {
 		return r, err
 	}
-	if err := e.missingDecision(cfg, r); err != nil {
+	if err := e.missingDecision(cfg, r); err != nil || cfg.dryRun {
 		return r, err
 	}
 	return r, e.write(ctx, cfg, r)
@@ -217,7 +223,12 @@ type Config struct {
 	AllowDataLoss bool // if the database cannot be repaired completely, use what is left
 
 	OutputInHints string // path for the commands in hints, if Output is an internal file; "": Output
+
+	dryRun bool // Output is "", but a missing decision is an error
 }
+
+// onlyExamines reports whether a missing decision is no error, because no result is written or planned.
+func (c Config) onlyExamines() bool { return c.Output == "" && !c.dryRun }
 
 // Source is the data directory of a stopped member. A single source can also be a damaged snapshot.
 type Source struct {

@@ -96,10 +96,10 @@ func salvageFile(ctx context.Context, cfg Config) (*Report, error) {
 	}
 
 	switch {
+	case len(r.Needs) > 0 && !cfg.onlyExamines():
+		return r, done.needsConsent(command(cfg, r.Needs))
 	case cfg.Output == "":
 		return r, nil
-	case len(r.Needs) > 0:
-		return r, done.needsConsent(command(cfg, r.Needs))
 	}
 	return r, done.publish(ctx, cfg, r)
 }

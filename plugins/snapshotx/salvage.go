@@ -114,7 +114,7 @@ func (o *SalvageOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.Tail, "tail", "", "`ENTRIES` to keep: include (the whole WAL) or committed (only entries that are known to be committed)")
 	command.AddLossFlags(fs, &o.AllowPartial, &o.AllowDataLoss, "")
 	fs.BoolVar(&o.KeepAlarms, "keep-alarms", false, "keep active alarms")
-	fs.BoolVar(&o.DryRun, "dry-run", false, "only show which directory would be used, and why")
+	fs.BoolVar(&o.DryRun, "dry-run", false, "only show which directory would be used, and why; with --output, exit like the real command")
 }
 
 func (o *SalvageOptions) registerCompletion(cmd *cobra.Command) error {
@@ -151,9 +151,11 @@ func (o *SalvageOptions) Run(ctx context.Context) error {
 		Sources: o.sources(), Output: o.Output, Base: base, Tail: salvage.Tail(o.Tail),
 		AllowPartial: o.AllowPartial, AllowDataLoss: o.AllowDataLoss, KeepAlarms: o.KeepAlarms,
 	}
-	if o.DryRun {
-		report, err := salvage.Examine(ctx, cfg)
-		return o.failed(report, err)
+	switch {
+	case o.DryRun && o.Output == "":
+		return o.failed(salvage.Examine(ctx, cfg))
+	case o.DryRun:
+		return o.failed(salvage.DryRun(ctx, cfg))
 	}
 
 	reporter := o.Reporter(o.streams)

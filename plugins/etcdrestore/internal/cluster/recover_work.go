@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
@@ -34,9 +35,18 @@ func (r *recovering) apply(ctx context.Context, chosen *remedy.Remedy) (err erro
 	}
 
 	if errors.Is(err, errDryRun) {
-		return nil
+		return r.endDryRun()
 	}
 	return err
+}
+
+// endDryRun returns the error with which --yes would refuse the planned remedy. Without --yes, the user would be asked.
+func (r *recovering) endDryRun() error {
+	open := r.openRisks(r.report.Remedies[len(r.report.Remedies)-1])
+	if !r.Yes || len(open) == 0 {
+		return nil
+	}
+	return hint.New(fmt.Errorf("%w: %s", remedy.ErrNotAccepted, strings.Join(open, ", ")), "%s", hint.Again().List("accept", open))
 }
 
 // runProcedure applies a remedy that is the procedure of another command.
