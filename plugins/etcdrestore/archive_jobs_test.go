@@ -432,7 +432,7 @@ func TestJobsOnAzure(t *testing.T) {
 func TestJobsForGitOps(t *testing.T) {
 	p, install := installing(t)
 	store := watchStore(t, "AWS_ENDPOINT_URL_S3")
-	got := install("--secret", "a", "--keep", "14d", "--prune-secret", "b", "--copy-to", "s3://second", "--copy-secret", "c", "--dry-run", "-o", "yaml")
+	got := install("--secret", "a", "--keep", "14d", "--prune-secret", "b", "--copy-to", "s3://second", "--copy-secret", "c", "--dry-run=client", "-o", "yaml")
 	if got.code != 0 || strings.Count(got.out, "kind: CronJob") != 2 || strings.Contains(got.out, "kind: Secret") || !says(got, "a dry run does not contact the backup storage") {
 		t.Errorf("%+v", got)
 	}

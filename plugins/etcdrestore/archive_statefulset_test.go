@@ -205,7 +205,7 @@ func TestArchiveSetPrints(t *testing.T) {
 	for _, name := range strings.Fields("AWS_ENDPOINT_URL AWS_ENDPOINT_URL_S3 AWS_CA_BUNDLE REQUESTS_CA_BUNDLE AWS_SESSION_TOKEN ETCDCTL_ARCHIVE_KEY") {
 		t.Setenv(name, "")
 	}
-	got := archive(installInSet + " --unencrypted --client-secret root --dry-run -o yaml")
+	got := archive(installInSet + " --unencrypted --client-secret root --dry-run=client -o yaml")
 	if got.code != 0 || n.writes > 0 {
 		t.Fatalf("%+v", got)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/backup/archiver"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/secretpath"
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
@@ -191,6 +192,9 @@ func (o *ArchiveOptions) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := place.CheckKeyApart(ctx); err != nil {
+		return err
+	}
 	if !o.Unencrypted {
 		if place.Key, err = o.Archives.WritingKey(); err != nil {
 			return err
@@ -283,11 +287,10 @@ func explainSeal(ctx context.Context, place *archive.Archive, err error) error {
 func (o *ArchiveOptions) spool() (string, error) {
 	dir := o.Spool
 	if dir == "" {
-		cache, err := os.UserCacheDir()
-		if err != nil {
+		var err error
+		if dir, err = secretpath.Spool.Create(); err != nil {
 			return "", exitcode.Usage(output.WithHint(fmt.Errorf("no directory for changes that are not in the archive yet: %w", err), "give a directory with --spool"))
 		}
-		dir = filepath.Join(cache, "etcd-restore", "spool")
 	}
 	return filepath.Join(dir, fmt.Sprintf("%x", sha256.Sum256([]byte(o.URL)))[:16]), nil
 }

@@ -45,8 +45,8 @@ can also forge objects.
   scp archive-write.key root@10.0.0.1:/etc/etcd/
   ssh root@10.0.0.1 systemctl restart etcd-archive`,
 		Args: command.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
-			made, err := keys.Run()
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			made, err := keys.Run(cmd.Context())
 			if err != nil {
 				return err
 			}

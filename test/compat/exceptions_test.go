@@ -7,5 +7,8 @@ func exceptions() map[string][]string {
 		"a dry run that skips the checks on the nodes promises a restore that may then be refused": {
 			`kubectl etcd-restore restore --dry-run without a value: was "client", is "server"`,
 		},
+		"a dry run that ignores the installed archivers hides refusals, and its objects switch settings off": {
+			`kubectl etcd-restore archive install --dry-run without a value: was "client", is "server"`,
+		},
 	}
 }

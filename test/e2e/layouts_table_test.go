@@ -108,7 +108,7 @@ func archiving() []row {
 	)
 	return []row{
 		enter("archive keygen", works(anyWorkstation, "archive-read.key")),
-		enter("archive install ARCHIVE --dry-run", works(anyWorkstation, "would be applied")),
+		enter("archive install ARCHIVE --dry-run", works(inCluster, "would be applied"), noPods),
 		enter("archive install ARCHIVE --archive-key archive-write.key", works(inCluster, "archiving to "), noPods).that(archives),
 		enter("archive keep-pki ARCHIVE --yes", works(inCluster, "ca.key"), noWay(), ends(plainSSH, 6, "it only runs etcd")),
 		enter("archive status", works(inCluster, "active"), noWay(), onlyHosts),

@@ -45,6 +45,18 @@ func Plan(ctx context.Context, w fleet.Workstation, cluster *archivepods.Cluster
 	return in, nil
 }
 
+// Check returns the error with which the API server would refuse the archivers. It changes nothing.
+func (in *Installation) Check(ctx context.Context) error {
+	objects, err := in.Config.Objects()
+	if err != nil {
+		return err
+	}
+	if err := in.Cluster.Check(ctx, objects); err != nil {
+		return in.explain(err)
+	}
+	return nil
+}
+
 // Run installs the archivers, and waits until they are ready. If they fail, it installs the previous ones again. The
 // timeout counts from Plan; with 0, Run does not wait.
 func (in *Installation) Run(ctx context.Context, timeout time.Duration) (ready archivepods.Progress, err error) {

@@ -13,15 +13,18 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 )
 
-// CopyProgram copies this program to all nodes, so that the archivers need no image of their own. Nodes that are down
-// can get it later.
-func (in *Installation) CopyProgram(ctx context.Context, nodes *fleet.Nodes) (err error) {
-	cfg := &in.Config
-	if cfg.Image, err = in.Cluster.Image(ctx); err != nil {
+// PlanProgram sets the image and the settings of etcd for archivers that run this program. It changes no node.
+func (in *Installation) PlanProgram(ctx context.Context, nodes *fleet.Nodes) (err error) {
+	if in.Config.Image, err = in.Cluster.Image(ctx); err != nil {
 		return err
 	}
+	return in.fitToNodes(ctx, nodes)
+}
 
-	if err := in.fitToNodes(ctx, nodes); err != nil {
+// CopyProgram copies this program to all nodes, so that the archivers need no image of their own. Nodes that are down
+// can get it later.
+func (in *Installation) CopyProgram(ctx context.Context, nodes *fleet.Nodes) error {
+	if err := in.PlanProgram(ctx, nodes); err != nil {
 		return err
 	}
 	if err := in.placeProgram(ctx, nodes); err != nil {

@@ -168,8 +168,17 @@ func (c *Cluster) Installation(ctx context.Context) (is Installation, err error)
 
 // Apply creates the objects, or updates existing ones.
 func (c *Cluster) Apply(ctx context.Context, objects []*unstructured.Unstructured) error {
+	return c.apply(ctx, objects, nil)
+}
+
+// Check returns the error with which the API server would refuse Apply. It changes nothing.
+func (c *Cluster) Check(ctx context.Context, objects []*unstructured.Unstructured) error {
+	return c.apply(ctx, objects, []string{metav1.DryRunAll})
+}
+
+func (c *Cluster) apply(ctx context.Context, objects []*unstructured.Unstructured, dryRun []string) error {
 	for _, o := range objects {
-		if _, err := c.resource(o).Apply(ctx, o.GetName(), o, metav1.ApplyOptions{FieldManager: manager, Force: true}); err != nil {
+		if _, err := c.resource(o).Apply(ctx, o.GetName(), o, metav1.ApplyOptions{FieldManager: manager, Force: true, DryRun: dryRun}); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/base/scratch"
+	"github.com/etcd-restore/etcd-restore/pkg/base/secretpath"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
@@ -33,13 +34,16 @@ func (t Target) secondName() string {
 }
 
 // publishBeside gives file the second name, and returns ErrKept with the reason why.
-func (t Target) publishBeside(file *durable.NewFile, why error) error {
+func (t Target) publishBeside(ctx context.Context, file *durable.NewFile, why error) error {
 	kept := fmt.Errorf("%s %w: %w", t.Path, ErrKept, why)
 	if !t.replaces() {
 		kept = fmt.Errorf("%s was not created%.0w: %w", t.Path, ErrKept, why)
 	}
 	second := Target{Path: t.secondName(), Force: true, Input: t.Input}
 	err := second.Check()
+	if err == nil && secretpath.Check(ctx, t.Path) == nil { // otherwise the user has chosen a place that git tracks
+		err = secretpath.Check(ctx, second.Path)
+	}
 	if err == nil {
 		err = file.ReplaceAt(second.Path)
 	}

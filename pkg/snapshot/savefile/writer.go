@@ -177,7 +177,7 @@ func (w *Writer) publish(ctx context.Context, saved *snapshot.Status) error {
 		return err
 	}
 	if why != nil {
-		return w.target.publishBeside(file, why)
+		return w.target.publishBeside(ctx, file, why)
 	}
 	return suggestForce(file.Publish(w.target.mayReplace())) // the file may no longer be empty
 }

@@ -128,6 +128,10 @@ func (c *Copy) Run(ctx context.Context, access *Access) (Copied, error) {
 		return Copied{}, aboutDestination(c.To, err)
 	}
 
+	if err := to.CheckKeyApart(ctx); err != nil {
+		return Copied{}, err
+	}
+
 	from, err := source.Open(ctx, c.From)
 	if err != nil {
 		return Copied{}, err

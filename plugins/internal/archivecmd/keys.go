@@ -1,17 +1,21 @@
 package archivecmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/secretpath"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -22,9 +26,44 @@ const (
 	WriteKeyFile = "archive-write.key"
 )
 
+// CheckNewKeys returns the error with which MakeKeys would refuse the current directory. It also refuses one inside
+// planned, the directory of an archive that may not exist yet; planned may be "".
+func CheckNewKeys(ctx context.Context, planned string) error {
+	here := disk.Resolve(".")
+	root := archiveAround(here)
+	if planned != "" && disk.Inside(here, disk.Resolve(planned)) {
+		root = planned
+	}
+	if root != "" {
+		return output.WithHint(fmt.Errorf("%w: %s would be in the archive %s, so each copy of that directory would open the archive", secretpath.ErrExposed, ReadKeyFile, root),
+			"run this command in a directory outside the archive")
+	}
+
+	if disk.Exists(ReadKeyFile) {
+		return keepOldKey(fmt.Errorf("%s: %w", ReadKeyFile, durable.ErrExists))
+	}
+	return secretpath.Check(ctx, ReadKeyFile)
+}
+
+// archiveAround returns the archive that is dir or one of its parents, or "" if there is none.
+func archiveAround(dir string) string {
+	for !isArchive(dir) {
+		parent := filepath.Dir(dir)
+		if parent == dir {
+			return ""
+		}
+		dir = parent
+	}
+	return dir
+}
+
+func keepOldKey(err error) error {
+	return output.WithHint(err, "keep that key as long as its archive, and create new ones in another directory")
+}
+
 // MakeKeys creates the keys of an archive, as two files in the current directory.
-func MakeKeys() (archive.Key, error) {
-	key, err := makeReadKey()
+func MakeKeys(ctx context.Context) (archive.Key, error) {
+	key, err := makeReadKey(ctx)
 	if err != nil {
 		return key, err
 	}
@@ -34,7 +73,10 @@ func MakeKeys() (archive.Key, error) {
 	return key, nil
 }
 
-func makeReadKey() (archive.Key, error) {
+func makeReadKey(ctx context.Context) (archive.Key, error) {
+	if err := CheckNewKeys(ctx, ""); err != nil {
+		return archive.Key{}, err
+	}
 	key, err := archive.NewKey()
 	if err != nil {
 		return key, err
@@ -69,7 +111,7 @@ func writeKey(path, text string, replace bool) error {
 	}
 	err = f.Publish(replace)
 	if errors.Is(err, durable.ErrExists) {
-		return output.WithHint(err, "keep that key as long as its archive, and create new ones in another directory")
+		return keepOldKey(err)
 	}
 	if err != nil && !replace {
 		if found, statErr := os.Lstat(path); statErr == nil && os.SameFile(found, written) { // it has its name, but may not be on disk
@@ -87,7 +129,10 @@ type Keygen struct {
 }
 
 // KeygenHelp describes the flags of Keygen.
-const KeygenHelp = `Give a second person a key: if the only reading key is lost, so is the archive.
+const KeygenHelp = `The command refuses the directory of an archive, and a git work tree that does
+not ignore archive-read.key.
+
+Give a second person a key: if the only reading key is lost, so is the archive.
 Each person creates a key with --own, or with age-keygen, and shares only the
 public key. Add it to archive-write.key with --add, and give the changed file to
 the archivers. From their next snapshot on, each person can restore alone.
@@ -111,7 +156,7 @@ type Keys struct {
 }
 
 // Run creates keys, or changes the key holders of a writing key.
-func (k *Keygen) Run() (Keys, error) {
+func (k *Keygen) Run(ctx context.Context) (Keys, error) {
 	changes := len(k.Add)+len(k.Remove) > 0
 	switch {
 	case k.Own && changes:
@@ -120,10 +165,10 @@ func (k *Keygen) Run() (Keys, error) {
 		key, err := k.change()
 		return Keys{Write: WriteKeyFile, Holders: key.Holders(), removed: len(k.Remove) > 0}, err
 	case k.Own:
-		key, err := makeReadKey()
+		key, err := makeReadKey(ctx)
 		return Keys{Read: ReadKeyFile, Holders: key.Holders()}, err
 	}
-	key, err := MakeKeys()
+	key, err := MakeKeys(ctx)
 	return Keys{Read: ReadKeyFile, Write: WriteKeyFile, Holders: key.Holders()}, err
 }
 

@@ -88,8 +88,8 @@ func newCmdArchiveKeygen(streams cli.Streams, opts *cli.Options) *cobra.Command 
   kubectl etcd-restore archive install s3://backups/prod \
     --archive-key archive-write.key`,
 		Args: command.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
-			made, err := keys.Run()
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			made, err := keys.Run(cmd.Context())
 			if err != nil {
 				return err
 			}

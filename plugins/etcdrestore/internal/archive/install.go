@@ -55,13 +55,16 @@ S3-compatible storage) or azure://CONTAINER/PREFIX. The command asks before it
 creates a directory. If the nodes do not share it, each keeps and prunes a
 complete archive on its own disk. If only some share it, nothing is installed.
 
-For a bucket, this machine's credentials and endpoint, as aws and az read them,
-are stored in a Secret. Without credentials, the pods use the cloud identity of
-their nodes. The command first tests the permissions, which leaves two small
-objects in probe/ at each URL.
+For a bucket, the credentials and the endpoint that your variables select, as
+for aws and az, are stored in a Secret. Without such a variable, installed
+archivers keep theirs. For new ones, the command asks before it takes your
+default profile. Without credentials, the pods use the cloud identity of their
+nodes. The command first tests the permissions, which leaves two small objects
+in probe/ at each URL.
 
 The archive is encrypted. If you do not give a key, two keys are created in the
-current directory. Keep archive-read.key safe, outside the cluster.
+current directory. It must be outside the archive, and git must not track
+archive-read.key there. Keep that key safe, outside the cluster.
 
 With --keep-pki, a second container in each pod backs up the CAs and encryption
 keys whenever they change. It mounts all files of its node; the archivers cannot
@@ -160,7 +163,7 @@ func (o *ArchiveInstallOptions) AddFlags(fs *pflag.FlagSet) {
 }
 
 func (o *ArchiveInstallOptions) addOwnFlags(fs *pflag.FlagSet) {
-	fs.StringVar(&o.Image, "image", "", "`IMAGE` with etcdctl-snapshot-x, instead of copying this program to the nodes (default with --dry-run: the image of this release)")
+	fs.StringVar(&o.Image, "image", "", "`IMAGE` with etcdctl-snapshot-x, instead of copying this program to the nodes (default for printed objects: the image of this release)")
 	fs.StringVar(&o.Secret, "secret", "", "`NAME` of a Secret in the namespace of the archivers that has "+archivepods.KeyName+" and the AWS_ or AZURE_ variables, instead of a new one")
 	fs.BoolVar(&o.Unencrypted, "unencrypted", false, "do not encrypt the archive: everybody with access to it can read it")
 	fs.DurationVar(&o.Interval, "interval", archivepods.DefaultInterval, "how often changes are stored")
@@ -175,16 +178,16 @@ func (o *ArchiveInstallOptions) addOwnFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&o.keepPKI, "keep-pki", false, "also back up the CAs and encryption keys, whenever they change; a reading key then gives administrator access to the cluster")
 	fs.BoolVarP(&o.yes, "yes", "y", false, "ask nothing, and create the directory if its parent exists; does not imply --keep-pki")
 	fs.BoolVar(&o.noProbe, "no-probe", false, "skip the tests of a directory, or of a bucket that only accepts some requests from the nodes")
-	fs.StringVar(&o.DryRun, "dry-run", "none", "client: only list the objects; with -o yaml, print them")
-	fs.Lookup("dry-run").NoOptDefVal = "client"
+	fs.StringVar(&o.DryRun, "dry-run", dryRunNone, "change nothing, and list the objects; with -o yaml, print them. Without a value, or with the `MODE` server, run the checks and keep the installed settings; with client, ignore what is installed")
+	fs.Lookup("dry-run").NoOptDefVal = dryRunServer
 	fs.DurationVar(&o.Timeout, "install-timeout", 5*time.Minute, "how long to wait for the first snapshot; 0 does not wait")
 }
 
 // Validate reports invalid and conflicting flags.
 func (o *ArchiveInstallOptions) Validate() error {
 	switch {
-	case o.DryRun != "none" && o.DryRun != "client":
-		return fmt.Errorf("--dry-run must be none or client, not %s", o.DryRun)
+	case !slices.Contains([]string{dryRunNone, dryRunClient, dryRunServer}, o.DryRun):
+		return fmt.Errorf("--dry-run must be none, client or server, not %q", o.DryRun)
 	case o.Interval < time.Second || o.Interval > 24*time.Hour:
 		return fmt.Errorf("--interval must be from 1s to 24h, not %s", o.Interval)
 	case !slices.Contains([]string{"127.0.0.1:9379", "localhost:9379", ":9379", "0.0.0.0:9379", "[::]:9379"}, o.Metrics):
@@ -237,8 +240,8 @@ func (o *ArchiveInstallOptions) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if o.DryRun == "client" {
-		return o.dryRun(ctx, cfg)
+	if o.DryRun == dryRunClient {
+		return o.dryRunOffline(ctx, cfg)
 	}
 
 	in, err := target.plan(ctx, cfg)
@@ -274,6 +277,9 @@ func (o *ArchiveInstallOptions) Run(ctx context.Context) error {
 		}
 	}
 
+	if o.DryRun == dryRunServer {
+		return o.dryRun(ctx, in, f)
+	}
 	if in.Config.Image == "" {
 		if err := in.CopyProgram(ctx, f.Nodes); err != nil {
 			return err

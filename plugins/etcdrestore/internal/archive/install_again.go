@@ -33,7 +33,7 @@ const removal = "none"
 // URL. Their credentials and key are kept by useSecrets, and the CronJobs by describeJobs.
 func (o *ArchiveInstallOptions) keepInstalled(in *installation) error {
 	before := in.Before
-	if !before.Exists || archivepods.NormalURL(before.URL) != archivepods.NormalURL(o.URL) {
+	if !o.continues(before) {
 		return nil
 	}
 

@@ -7,12 +7,14 @@ import (
 	"os"
 	"path"
 
+	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/archivers"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/archivepods"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
+	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/exitcode"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -20,6 +22,13 @@ import (
 // prepareDirectory checks the directory of the archive on the nodes, and creates it if the user agrees. If archivers
 // already work in it on all nodes, a problem is only a warning, so that they can still be updated.
 func (o *ArchiveInstallOptions) prepareDirectory(ctx context.Context, in *installation, nodes *fleet.Fleet) error {
+	hasKey := o.Secret != "" || o.Archives.HasKey() || in.Before.Data[archivepods.KeyName] != nil
+	if !hasKey && !o.Unencrypted { // before the directory is created
+		if err := archivecmd.CheckNewKeys(ctx, in.Config.Directory); err != nil {
+			return err
+		}
+	}
+
 	dir, err := archivers.InspectDirectory(ctx, nodes, in.Config.Directory)
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -29,7 +38,7 @@ func (o *ArchiveInstallOptions) prepareDirectory(ctx context.Context, in *instal
 		return nil
 	}
 
-	inUse := in.Before.Exists && archivepods.NormalURL(in.Before.URL) == archivepods.NormalURL(o.URL)
+	inUse := o.continues(in.Before)
 	if !o.noProbe {
 		err = o.checkDirectory(ctx, in, dir, inUse)
 	}
@@ -41,6 +50,14 @@ func (o *ArchiveInstallOptions) prepareDirectory(ctx context.Context, in *instal
 	}
 
 	o.openDirectories(dir, in.Config.PerNode)
+	if inUse {
+		return nil
+	}
+	for _, directory := range o.directories {
+		if err := (&archive.Archive{Bucket: directory}).CheckKeyApart(ctx); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -84,7 +101,7 @@ func (o *ArchiveInstallOptions) checkDirectory(ctx context.Context, in *installa
 	switch {
 	case len(lacking) > 0:
 		return o.createDirectory(ctx, dir)
-	case becomesPerNode:
+	case becomesPerNode && o.DryRun == dryRunNone:
 		return cli.Confirm(ctx, o.Streams, o.yes, "Keep an archive on each node?")
 	}
 	return nil
@@ -124,6 +141,10 @@ func (o *ArchiveInstallOptions) createDirectory(ctx context.Context, dir *archiv
 	if err := o.confirmCreation(ctx, dir); err != nil {
 		return err
 	}
+	if o.DryRun != dryRunNone {
+		o.Say("%s would be created on %s (dry run)", dir.Path, placeOf(dir))
+		return nil
+	}
 	if err := dir.Create(ctx); err != nil {
 		return err
 	}
@@ -146,11 +167,12 @@ func (o *ArchiveInstallOptions) confirmCreation(ctx context.Context, dir *archiv
 		doubt = ", only on this machine, where no archiver runs"
 	}
 
-	if o.yes && doubt == "" {
+	asks := !o.yes && o.DryRun == dryRunNone
+	if !asks && doubt == "" {
 		return nil
 	}
 
-	if !o.yes {
+	if asks {
 		err := output.Confirm(ctx, o.Streams, output.Clean(missing+doubt+".")+"\n"+output.Clean("Create it on "+placeOf(dir)+"?"))
 		if !errors.Is(err, output.ErrNoTerminal) {
 			return err

@@ -16,12 +16,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
-// hasCredentials reports whether getenv selects credentials for the store at url. Otherwise a client would look for
-// those of the user or of the machine.
-func hasCredentials(url string, getenv func(string) string) bool {
-	return slices.ContainsFunc(bucket.NamesFor(url).Login, func(name string) bool { return getenv(name) != "" })
-}
-
 // selectsIdentity reports whether an environment variable selects the identity in the store at url, and not the store.
 func selectsIdentity(url, name string) bool {
 	return slices.Contains(bucket.SecretVariables(), name) || slices.Contains(bucket.NamesFor(url).Selectors, name)
@@ -85,7 +79,7 @@ func (p *jobPlan) useCredentials(ctx context.Context, archivers archivepods.Conf
 		err = p.useSettings(getenv, archivers)
 		p.getenv = getenv
 		p.job.Secret = f.secret
-	case hasCredentials(target, getenv):
+	case bucket.HasLogin(target, getenv):
 		err = p.useVariables(ctx, getenv, archivers)
 	case p.before != nil && archivepods.NormalURL(p.before.Target()) == archivepods.NormalURL(target):
 		p.keepCredentials(archivers)
@@ -118,9 +112,7 @@ func (p *jobPlan) useSettings(getenv func(string) string, archivers archivepods.
 	if p.job.Settings, err = bucket.SettingsFor(target, getenv); err != nil {
 		return err
 	}
-	for _, file := range bucket.SecretFiles() {
-		delete(p.job.Settings, file.Variable) // a path on this machine, not on the nodes
-	}
+	dropPaths(p.job.Settings)
 
 	if p.job.Kind != archivepods.CopyJob {
 		return nil

@@ -30,7 +30,7 @@ type jobPlan struct {
 }
 
 // describeJobs returns the plans for the CronJobs that are installed or requested, without their nodes and
-// credentials. cluster is nil in a dry run.
+// credentials. cluster is nil with --dry-run=client.
 func (o *ArchiveInstallOptions) describeJobs(ctx context.Context, cluster *archivepods.JobCluster) (plans []*jobPlan, err error) {
 	for _, f := range []*jobFlags{&o.prune, &o.copy} {
 		p := &jobPlan{flags: f}

@@ -32,6 +32,11 @@ func (o *ArchiveInstallOptions) keepLayout(in *installation) (kept []string, err
 	return kept, nil
 }
 
+// continues reports whether archivers are installed for the same URL.
+func (o *ArchiveInstallOptions) continues(before archivepods.Installation) bool {
+	return before.Exists && archivepods.NormalURL(before.URL) == archivepods.NormalURL(o.URL)
+}
+
 // keepsImage reports whether the archivers keep their image.
 func (o *ArchiveInstallOptions) keepsImage(before archivepods.Installation) bool {
 	return before.Image != "" && o.Image == "" && !slices.Contains(o.removed, "image")
@@ -40,7 +45,7 @@ func (o *ArchiveInstallOptions) keepsImage(before archivepods.Installation) bool
 // keepImageOfSet takes the image of a StatefulSet's archiver, because its pod is described before the installation is read. The
 // image of a release is the default there, which follows this program.
 func (o *ArchiveInstallOptions) keepImageOfSet(ctx context.Context, t target) {
-	if o.StatefulSet.Target == "" || o.DryRun == "client" || o.Image != "" {
+	if o.StatefulSet.Target == "" || o.DryRun == dryRunClient || o.Image != "" {
 		return
 	}
 	cluster, err := t.objects()
@@ -49,8 +54,7 @@ func (o *ArchiveInstallOptions) keepImageOfSet(ctx context.Context, t target) {
 	}
 
 	before, _ := cluster.Installation(ctx)
-	sameURL := archivepods.NormalURL(before.URL) == archivepods.NormalURL(o.URL)
-	if sameURL && o.keepsImage(before) && !cli.IsReleaseImage(before.Image) {
+	if o.continues(before) && o.keepsImage(before) && !cli.IsReleaseImage(before.Image) {
 		o.Image = before.Image
 		o.Say("the archiver keeps --image %s", o.Image)
 	}

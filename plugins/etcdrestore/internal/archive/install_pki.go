@@ -50,7 +50,7 @@ func (in *installation) keepsKey() bool {
 // decidePKI sets whether the pods back up the CAs. Without --keep-pki, it asks at a terminal. --yes does not agree.
 func (o *ArchiveInstallOptions) decidePKI(ctx context.Context, in *installation) error {
 	canStore := !o.Unencrypted && in.set == "" && (o.reached || o.directory != nil)
-	if canStore && !o.keepPKI && !o.yes && !o.own.Changed("keep-pki") {
+	if canStore && !o.keepPKI && !o.yes && o.DryRun == dryRunNone && !o.own.Changed("keep-pki") {
 		var p output.Page
 		p.Line("New machines also need the cluster's CAs and encryption keys. To back them up whenever they change, a container can read all files of its node. %s then gives administrator access to the cluster.", archivecmd.ReadKeyFile)
 		o.keepPKI = output.Confirm(ctx, o.Streams, p.String()+"Back them up, too?") == nil

@@ -212,7 +212,7 @@ func (o *ArchiveInstallOptions) targetEnvironment(ctx context.Context, in *insta
 	}
 
 	getenv = withSecret(job.Target(), (&jobPlan{flags: p.flags, job: &job}).environment(in.Config), job.Settings, job.Data)
-	if !hasCredentials(job.Target(), getenv) {
+	if !bucket.HasLogin(job.Target(), getenv) {
 		return nil, errors.New("the job has no key or token that this machine can use")
 	}
 	return getenv, nil

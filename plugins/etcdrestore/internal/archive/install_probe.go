@@ -54,13 +54,13 @@ func (o *ArchiveInstallOptions) probeStores(ctx context.Context, cluster *archiv
 
 // probesArchivers reports whether this machine tries the requests of the archivers. getenv has their credentials.
 func (o *ArchiveInstallOptions) probesArchivers(cfg archivepods.Config, getenv func(string) string) bool {
-	if o.noProbe {
+	if o.noProbe || o.DryRun != dryRunNone { // a probe writes
 		return false
 	}
 	if o.reached {
 		return true
 	}
-	return o.Secret != "" && cfg.Directory == "" && hasCredentials(o.URL, getenv)
+	return o.Secret != "" && cfg.Directory == "" && bucket.HasLogin(o.URL, getenv)
 }
 
 // probeJob tries the requests of a job, and warns about its credentials. archivers is the data of their Secret.
@@ -99,7 +99,9 @@ func (o *ArchiveInstallOptions) probeDeletion(ctx context.Context, use storeUse,
 		return nil
 	case o.noProbe:
 		risks = unknownVersions("--no-probe was given")
-	case !hasCredentials(use.url, use.getenv):
+	case o.DryRun != dryRunNone:
+		risks = unknownVersions("a dry run writes nothing to the backup storage")
+	case !bucket.HasLogin(use.url, use.getenv):
 		risks = unknownVersions("the Secret contains no key or token that this machine can use")
 	default:
 		if risks, err = o.probe(ctx, use); err != nil {

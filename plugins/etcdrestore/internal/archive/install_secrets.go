@@ -2,21 +2,16 @@ package archive
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
-	"os"
-	"slices"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/archivepods"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
@@ -27,11 +22,12 @@ import (
 // useSecrets sets the credentials and the key of the archivers: the ones that the user gives, or else
 // the installed ones.
 func (o *ArchiveInstallOptions) useSecrets(ctx context.Context, cfg *archivepods.Config, before archivepods.Installation) error {
-	for _, file := range bucket.SecretFiles() {
-		delete(cfg.Settings, file.Variable) // a path on this machine, not on the nodes
-	}
+	dropPaths(cfg.Settings)
 	if err := o.useHeartbeat(cfg); err != nil {
 		return err
+	}
+	if o.Secret != "" && cfg.Directory == "" && o.continues(before) {
+		return o.keepStore(cfg, before)
 	}
 	if o.Secret != "" {
 		return nil
@@ -56,7 +52,7 @@ func (o *ArchiveInstallOptions) useSecrets(ctx context.Context, cfg *archivepods
 		return err
 	}
 
-	if given && o.DryRun != "client" {
+	if given && o.DryRun != dryRunClient {
 		if err := o.tryStore(ctx, key); err != nil {
 			return err
 		}
@@ -65,69 +61,37 @@ func (o *ArchiveInstallOptions) useSecrets(ctx context.Context, cfg *archivepods
 		return err
 	}
 
-	switch {
-	case o.Unencrypted:
+	if o.Unencrypted {
 		return nil
-	case key.Encrypts():
-	case o.DryRun == "client":
-		return exitcode.Usage(output.WithHint(errors.New("the archive key is missing"), "create one: %s", hint.Archive("keygen")))
-	default:
-		if key, err = archivecmd.MakeKeys(); err != nil {
+	}
+	if !key.Encrypts() {
+		if key, err = o.newKey(ctx, *cfg); err != nil {
 			return err
 		}
-		o.Say("created %s and %s", archivecmd.ReadKeyFile, archivecmd.WriteKeyFile)
 	}
 	o.key = key
 	cfg.Data[archivepods.KeyName] = []byte(key.WritingText())
 	return nil
 }
 
-// useCredentials sets the credentials of this machine, and reports whether there are any. Otherwise the
-// archivers keep their credentials and settings, except settings that the user gives.
-func (o *ArchiveInstallOptions) useCredentials(ctx context.Context, cfg *archivepods.Config, before archivepods.Installation) (given bool, err error) {
-	if cfg.Directory != "" {
-		return false, nil
+// newKey creates the keys of a new archive. A dry run returns one that is stored nowhere, so it must not be printed.
+func (o *ArchiveInstallOptions) newKey(ctx context.Context, cfg archivepods.Config) (archive.Key, error) {
+	if o.DryRun == dryRunClient || o.DryRun == dryRunServer && o.Format != cli.Text {
+		return archive.Key{}, exitcode.Usage(output.WithHint(errors.New("the archive key is missing"), "create one: %s", hint.Archive("keygen")))
+	}
+	if err := archivecmd.CheckNewKeys(ctx, cfg.Directory); err != nil {
+		return archive.Key{}, err
+	}
+	if o.DryRun == dryRunServer {
+		o.Say("%s and %s would be created (dry run)", archivecmd.ReadKeyFile, archivecmd.WriteKeyFile)
+		return archive.NewKey()
 	}
 
-	identity, err := bucket.IdentityFor(ctx, o.URL, os.Getenv)
-	maps.Copy(cfg.Data, identity.Files)
-	for name, value := range identity.Variables {
-		cfg.Data[name] = []byte(value)
+	key, err := archivecmd.MakeKeys(ctx)
+	if err == nil {
+		o.Say("created %s and %s", archivecmd.ReadKeyFile, archivecmd.WriteKeyFile)
 	}
-
-	if err == nil && identity.Session {
-		return false, exitcode.Usage(output.WithHint(errors.New("nothing was changed: these credentials have a session token, so they expire within hours, and the backup would stop"),
-			"set permanent credentials for the cluster, or give a Secret that you renew with --secret. Without any credentials on this machine, the archivers keep theirs, or use the cloud identity of their nodes"))
-	}
-
-	if !identity.Own {
-		if err == nil && identity.Temporary {
-			o.Say("warning: these credentials are temporary: create permanent credentials for the cluster")
-		}
-		return err == nil, err
-	}
-
-	kept := false
-	for name, value := range before.Data {
-		isCredential := !slices.Contains([]string{archivecmd.CustomerKeyVariable, archivepods.KeyName, archivepods.HeartbeatName}, name)
-		if isCredential && cfg.Data[name] == nil {
-			cfg.Data[name] = value
-			kept = kept || name != archivepods.CAName
-		}
-	}
-	for name, value := range before.Settings {
-		cfg.Settings[name] = cmp.Or(cfg.Settings[name], value)
-	}
-
-	switch {
-	case kept:
-		o.Say("this machine has no storage credentials: the archivers keep their credentials")
-	case err != nil:
-		return false, exitcode.Usage(err)
-	default:
-		o.Say("this machine has no storage credentials: the archivers use the cloud identity of their nodes")
-	}
-	return false, nil
+	return key, err
 }
 
 // forAllHolders returns the key that encrypts for all key holders: the given key, the installed one, or
