@@ -15,16 +15,28 @@ import (
 // Findings returns what the archive shows about the state. url is the archive as the user has named it. The alarms are
 // in the database, so the caller finds them after [Past.Make].
 func (p *Past) Findings(url string) soundness.State {
-	return soundness.State{Name: url, Ambiguous: p.ambiguity(url), Emptied: p.emptied, AuthLost: p.authLoss(url), Member: p.member()}
+	return soundness.State{Name: url, Ambiguous: p.ambiguity(url), Emptied: p.emptied, AuthLost: p.authLoss(url), Member: p.base.member()}
 }
 
 // member returns the ID of the member from which the snapshot was taken, or 0 if it is not known.
-func (p *Past) member() uint64 {
-	id, err := strconv.ParseUint(p.base.Member, 16, 64)
+func (b *Base) member() uint64 {
+	id, err := strconv.ParseUint(b.Member, 16, 64)
 	if err != nil {
 		return 0
 	}
 	return id
+}
+
+// BaseFindings returns the findings about f, the result of [Archive.OpenBase] for a folder.
+func (a *Archive) BaseFindings(ctx context.Context, folder *Folder, f *snapshot.File) (soundness.State, error) {
+	facts, err := f.Facts()
+	state := soundness.State{Name: a.momentURL(folder.Line, Moment{Revision: folder.Revision}), Alarms: facts.Alarms}
+	if err != nil || !state.Corrupt() {
+		return state, err
+	}
+	base, err := a.ReadBase(ctx, folder)
+	state.Member = base.member()
+	return state, err
 }
 
 // ambiguity returns an error if the archive may have a better state for the moment. The user then has to name a revision.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 )
 
 // window is the part of a history that the user has chosen: the deletions after a state, up to a revision. The zero value
@@ -110,6 +111,15 @@ func (s archiveSearch) readBase(ctx context.Context, base *archive.Folder) error
 		return err
 	}
 	defer f.Close()
+
+	state, err := s.archive.BaseFindings(ctx, base, f)
+	if err != nil {
+		return err
+	}
+	if err := state.Check(soundness.Undo); err != nil {
+		return hint.New(err, "%s, use a copy of that state, or of a later one: %s", soundness.AlarmAdvice,
+			hint.SnapshotX("save", "unverified.db").Flag("from", state.Name).Switch(soundness.AllowFlag))
+	}
 	return s.readSnapshot(ctx, f, s.nameOf(base.Line), base.Taken)
 }
 
