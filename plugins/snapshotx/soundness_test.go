@@ -120,12 +120,13 @@ func TestUndoFromCorruptArchive(t *testing.T) {
 		c.Delete("/app/key")
 		c.Cut()
 
-		got := runWith(t.Context(), nil, append([]string{"undo", c.Dir, "/app/key", "--allow-other-cluster", "--dry-run"}, e.flags...)...)
+		got := runWith(t.Context(), nil, append([]string{"undo", c.Dir, "/app/key", "--allow-other-cluster", "--yes"}, e.flags...)...)
 		_, command, offered := strings.Cut(got.err, "etcdctl-snapshot-x save ")
-		if offered != refused || (got.code == 6) != refused {
+		if offered != refused || refused && got.code != 6 || !refused && got.code != 0 {
 			t.Fatalf("member %x: %+v", member, got)
 		}
 		if refused {
+			command, _, _ = strings.Cut(command, "\n")
 			requireRun(t, 0, "", append([]string{"save"}, strings.Fields(command)...)...)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -71,7 +72,7 @@ fails, the restore continues, and the command exits with 4.`,
 	command.Section(cmd, "Connection to the nodes", "ssh", "ssh-config", "ssh-sudo", "local", "helper-image", "node-program")
 	command.Section(cmd, "etcd in a StatefulSet", "statefulset", "image", "client-secret")
 	command.Section(cmd, "Lost nodes and members", "exclude-node", "assert-destroyed", "members")
-	command.Section(cmd, "Overriding safety", "ignore-preflight-errors", "skip-hash-check", "no-rollback")
+	command.Section(cmd, "Overriding safety", "ignore-preflight-errors", "skip-hash-check", soundness.AllowFlag, "no-rollback")
 	command.Section(cmd, "Time limits", "watch-timeout", "serve-timeout", "meet-timeout", "straggler-timeout", "hold", "grace-period")
 
 	command.Must(errors.Join(

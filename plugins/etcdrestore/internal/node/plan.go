@@ -23,6 +23,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 	"github.com/etcd-restore/etcd-restore/pkg/run/preflight"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -78,7 +79,7 @@ type NodePlanOptions struct {
 	Destroyed       []string
 	IgnorePreflight []string
 	Downgrade       bool
-	Snapshot        snapshot.Input // --snapshot and --skip-hash-check
+	Snapshot        snapshot.Input // --snapshot, --skip-hash-check and --allow-corrupt
 	WithoutSnapshot bool
 	Excerpt         string // excerpt of that snapshot
 
@@ -102,6 +103,7 @@ func (o *NodePlanOptions) AddFlags(fs *pflag.FlagSet) {
 	fs.StringArrayVar(&o.Members, "member", nil, "another member of the new cluster, as `NAME=URL` with its peer URL (repeatable)")
 	fs.StringArrayVar(&o.Destroyed, "assert-destroyed", nil, "confirm that the old member `NAME` (or its host, peer URL or ID) will never run with its data again (repeatable)")
 	fs.BoolVar(&o.Snapshot.SkipHashCheck, "skip-hash-check", false, "accept a copy of a database, which has no hash, after checking its structure")
+	fs.BoolVar(&o.Snapshot.AllowCorrupt, soundness.AllowFlag, false, command.AllowCorruptUsage)
 	fs.StringVar(&o.Snapshot.Path, "snapshot", "", "the plan's snapshot `FILE` on this node, if its path differs")
 	fs.BoolVar(&o.Downgrade, "downgrade", false, cli.DowngradeUsage)
 	o.given = cli.Given(fs)
@@ -281,7 +283,7 @@ func (o *NodePlanOptions) load(ctx context.Context) error {
 		return err
 	}
 	if text == nil {
-		o.input = &snapshot.Input{Path: o.Source, SkipHashCheck: o.Snapshot.SkipHashCheck}
+		o.input = &snapshot.Input{Path: o.Source, SkipHashCheck: o.Snapshot.SkipHashCheck, AllowCorrupt: o.Snapshot.AllowCorrupt}
 		return nil
 	}
 
