@@ -22,6 +22,7 @@ type situation struct {
 	fill  string // values for placeholders in the hint: WORD=value, separated by spaces
 	then  string // succeeds after the hint was followed; default: line
 	needs string // programs that may not be installed, separated by spaces
+	code  int    // exit code of the command in the hint
 }
 
 // situations contains a case for every command in a hint of save, status, verify, restore and salvage.
@@ -53,7 +54,7 @@ func situations() map[string]situation {
 		"half a file":                 {given: "head -c 100000 $SNAPSHOT >s.db && " + three, line: "etcdctl-snapshot-x verify s.db", then: "etcdctl-snapshot-x salvage m1.etcd m2.etcd -o new.db"},
 		"a moment not archived":       {line: "etcdctl-snapshot-x status $ARCHIVE@rev:99", then: "etcdctl-snapshot-x status $ARCHIVE@rev:13"},
 		"no archive":                  {line: "etcdctl-snapshot-x status file://$PWD", then: "etcdctl-snapshot-x status file://$ARCHIVE"},
-		"a damaged archive":           {given: "cp -r $ARCHIVE a && find a -name '*11-*13-*' -exec truncate -s 9 {} +", line: "etcdctl-snapshot-x verify a", then: "etcdctl-snapshot-x status a@rev:5"},
+		"a damaged archive":           {given: "cp -r $ARCHIVE a && find a -name '*11-*13-*' -exec truncate -s 9 {} +", line: "etcdctl-snapshot-x verify a", then: "etcdctl-snapshot-x status a@rev:5", code: 5},
 		"restore where data is":       {given: "mkdir -p default.etcd/member default.etcd.old/default.etcd/member", line: "etcdctl-snapshot-x restore $SNAPSHOT"},
 		"restore of a database":       {given: "head -c -32 $SNAPSHOT >s.db", line: "etcdctl-snapshot-x restore s.db"},
 		"restore of a data directory": {given: "etcdctl-snapshot-x restore $SNAPSHOT --data-dir old", line: "etcdctl-snapshot-x restore old", then: "etcdctl-snapshot-x restore salvaged.db"},
@@ -140,7 +141,7 @@ func followHints(t *testing.T, situations map[string]situation, env []string) *s
 				if strings.HasPrefix(command, "--") {
 					command, s.then = s.line+" "+command, "true"
 				}
-				if got := sh(strings.TrimPrefix(command, "see ")); got.code != 0 {
+				if got := sh(strings.TrimPrefix(command, "see ")); got.code != s.code {
 					t.Fatalf("%s: %+v", command, got)
 				}
 				succeeded(t, sh(cmp.Or(s.then, s.line)))
