@@ -76,6 +76,7 @@ func TestUndoOneChange(t *testing.T) {
 			"/api/v1":                        `{"kind":"APIResourceList","groupVersion":"v1","resources":[]}`,
 			"/apis/apps/v1":                  `{"kind":"APIResourceList","groupVersion":"apps/v1","resources":[{"name":"deployments","kind":"Deployment","namespaced":true,"verbs":["get","patch"]}]}`,
 			"/api/v1/namespaces/kube-system": `{"apiVersion":"v1","kind":"Namespace"}`,
+			"/api/v1/namespaces":             `{"apiVersion":"v1","kind":"NamespaceList"}`,
 			"/apis/apps/v1/namespaces/shop/deployments/web": fmt.Sprintf(web, 5, "shop/web:1.5.0"),
 		}[r.URL.Path]
 		if r.Method == http.MethodPatch {

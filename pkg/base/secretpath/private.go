@@ -15,8 +15,8 @@ import (
 // Private is one of the user's directories for files with secrets.
 type Private string
 
-// The private directories. Snapshots is in the configuration directory, because cleaners empty the cache directory, which
-// has the others.
+// The private directories are in the cache directory of the user. Only Snapshots is in the configuration directory, because
+// cleaners empty the cache.
 const (
 	Snapshots Private = "snapshots" // may have the only copy of some data, so no command removes its files
 	Undo      Private = "undo"      // the snapshots of "undo live"
