@@ -53,10 +53,10 @@ func TestSaveAvoidsCorruptMember(t *testing.T) {
 	c.Accuse(t, 0)
 	dir := t.TempDir()
 	file := filepath.Join(dir, "s.db")
-	refused(t, run(t, "save", "-", endpoint), 6, "alarm-corrupt")
-	refused(t, run(t, "archive", t.TempDir(), "--once", "--unencrypted", "--spool", t.TempDir(), endpoint), 6, "alarm-corrupt")
+	refused(t, run(t, "save", "-", endpoint), 6, "CORRUPT")
+	refused(t, run(t, "archive", t.TempDir(), "--once", "--unencrypted", "--spool", t.TempDir(), endpoint), 6, "CORRUPT")
 	got := run(t, "save", file, endpoint)
-	refused(t, got, 4, "snapshot-kept")
+	refused(t, got, 4, ".rejected")
 	hasFiles(t, dir, "s.db.rejected")
 
 	_, command, _ := strings.Cut(got.err, "mv ")
@@ -95,13 +95,13 @@ func TestSaveKeepsFullerSnapshot(t *testing.T) {
 	good := read(t, file)
 
 	remove("/app/")
-	refused(t, save(), 4, "snapshot-kept")
+	refused(t, save(), 4, ".rejected")
 
 	c.Kill(t)
 	kit.Must(t, os.RemoveAll(c.Members[0].DataDir))
 	c.Start(t)
 	putNumbered(t, c, "/new/", 60)
-	refused(t, save(), 4, "snapshot-kept")
+	refused(t, save(), 4, ".rejected")
 	if !bytes.Equal(good, read(t, file)) {
 		t.Error("the backup was replaced")
 	}

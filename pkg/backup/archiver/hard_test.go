@@ -28,8 +28,7 @@ func requireState(t *testing.T, c *etcdtest.Cluster, a *archive.Archive, revisio
 	}
 }
 
-// TestLargestRequests archives the largest values and transactions that etcd accepts. A watch delivers them
-// in several messages.
+// TestLargestRequests archives the largest values and transactions that etcd accepts.
 func TestLargestRequests(t *testing.T) {
 	t.Parallel()
 	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V36})

@@ -86,3 +86,26 @@ func TestWatchBehindCompacted(t *testing.T) {
 		})
 	}
 }
+
+// TestLargeDeletionIsOneMessage deletes more than fits into a request. etcd must not split the events, because its time for
+// that grows with the square of their number.
+func TestLargeDeletionIsOneMessage(t *testing.T) {
+	t.Parallel()
+	c := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37})
+	c.Start(t)
+	client := c.Client(t)
+	const keys = 30
+	for i := range keys {
+		_, err := client.Put(t.Context(), fmt.Sprintf("/long/%0100000d", i), "")
+		kit.Must(t, err)
+	}
+	deleted, err := client.Delete(t.Context(), "/long/", clientv3.WithPrefix())
+	kit.Must(t, err)
+
+	e, err := openWatch(t.Context(), client, deleted.Header.Revision+1, deleted.Header.Revision)
+	kit.Must(t, err)
+	message, err := e.stream.Recv()
+	if kit.Must(t, err); len(message.Events) != keys {
+		t.Errorf("the first message has %d of %d events", len(message.Events), keys)
+	}
+}
