@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/host/barrier"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
@@ -34,7 +35,7 @@ func (n Node) LaterWrites(chosen evidence.Source, others ...evidence.Source) str
 	seen := []string{chosen.Name}
 	var texts []string
 	for _, other := range all {
-		if slices.Contains(seen, other.Name) || n.isReplaced(other.Name) {
+		if other.Name == "" || slices.Contains(seen, other.Name) || n.isReplaced(other.Name) {
 			continue
 		}
 		seen = append(seen, other.Name)
@@ -73,6 +74,9 @@ func (n Node) written(dir string) time.Time {
 func (n Node) checkDisks(ctx context.Context, manifests ...staticpod.File) error {
 	var dirs []string
 	for _, file := range manifests {
+		if !file.IsPod(nodesetup.EtcdComponent) {
+			continue
+		}
 		e := node.EtcdOf(file)
 		if e.Err != nil || e.FlagsErr != nil || e.StorageErr != nil {
 			continue

@@ -32,6 +32,9 @@ func RestoreManifest(ctx context.Context, n Node, component string) (*Change, er
 	}
 
 	search := n.newSearch(ctx, component, file.Path)
+	if err := n.checkDisks(ctx, search.files...); err != nil {
+		return nil, err
+	}
 	found, err := search.find(ctx)
 	if err != nil {
 		return nil, hint.Default(err, "copy the manifest from a backup of this node to %s", file.Path)

@@ -53,7 +53,10 @@ func MoveStray(ctx context.Context, n Node, name string) (*Change, error) {
 		return nil, err
 	}
 	if component == nodesetup.EtcdComponent {
-		if err := n.checkRemaining(ctx, node.EtcdOf(stray), node.EtcdOf(kept)); err != nil {
+		if err := n.checkDisks(ctx, stray, kept); err != nil {
+			return nil, err
+		}
+		if change.Loses, err = n.checkRemaining(ctx, node.EtcdOf(stray), node.EtcdOf(kept)); err != nil {
 			return nil, errWrongFile(kept, stray, err)
 		}
 	}
@@ -94,21 +97,22 @@ func (n Node) file(name string) staticpod.File {
 
 // checkRemaining returns an error unless the etcd that remains has its data. It may name another directory than the stray one
 // only in a cluster of one member: its user has then restored a snapshot by hand, and the copy has kept that from taking effect.
-func (n Node) checkRemaining(ctx context.Context, stray, kept node.Etcd) error {
+// loses describes the writes that its data lacks.
+func (n Node) checkRemaining(ctx context.Context, stray, kept node.Etcd) (loses string, err error) {
 	data, err := n.dataOf(ctx, kept)
 	if err != nil {
-		return err
+		return "", err
 	}
 	if kept.ForceNewCluster && len(data.Members) > 1 {
-		return fmt.Errorf("its --force-new-cluster would remove %d members", len(data.Members)-1)
+		return "", fmt.Errorf("its --force-new-cluster would remove %d members", len(data.Members)-1)
 	}
 
 	old, err := n.dataOf(ctx, stray)
 	otherData := err == nil && old.Name != data.Name
 	if otherData && (len(old.Members) > 1 || len(data.Members) > 1) {
-		return fmt.Errorf("it names %s, and the other file names the data of a member in %s", data.Name, old.Name)
+		return "", fmt.Errorf("it names %s, and the other file names the data of a member in %s", data.Name, old.Name)
 	}
-	return nil
+	return n.LaterWrites(data, old), nil
 }
 
 // dataOf reads the data that an etcd would serve. It returns an error if that etcd cannot continue it.
