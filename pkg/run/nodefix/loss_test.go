@@ -57,7 +57,7 @@ func restoredByHand(t *testing.T, laterWrites int) (n *nodetest.Node, manifest s
 
 func inspect(t *testing.T, n *nodetest.Node) *Node {
 	t.Helper()
-	config := node.Config{Root: n.Node, Runs: t.TempDir(), Timeout: 10 * time.Second, CheckData: true}
+	config := node.Config{Root: n.Node, Runs: "/var/lib/etcd-restore", Timeout: 10 * time.Second, CheckData: true}
 	inspected := NewNode(node.Look(t.Context(), config), n.Node, "")
 	inspected.Report.Root = true
 	return inspected
