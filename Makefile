@@ -132,7 +132,7 @@ E2E_PARALLEL ?= 3
 # The lines of a list below test/, as one regular expression.
 listed = "$$(grep '^[^\#]' test/$(1).txt | paste -sd '|')"
 E2E = -skip $(call listed,e2e/full)
-E2E_PACKAGES = ./test/e2e ./test/e2e/undo ./test/e2e/link ./test/e2e/outage
+E2E_PACKAGES = ./test/e2e ./test/e2e/undo ./test/e2e/link ./test/e2e/outage ./test/e2e/badstates
 
 .PHONY: e2e
 e2e: needs-lab ## Restore real kubeadm clusters, as root (LAB_NUMBER, KUBERNETES, ETCD as for the lab)
@@ -142,7 +142,7 @@ e2e: needs-lab ## Restore real kubeadm clusters, as root (LAB_NUMBER, KUBERNETES
 e2e-quick: LABFLAGS =
 e2e-quick: TALLYFLAGS = -strict -expect test/e2e/quick.txt
 e2e-quick: E2E = -run $(call listed,e2e/quick)
-e2e-quick: E2E_PACKAGES = ./test/e2e ./test/e2e/outage
+e2e-quick: E2E_PACKAGES = ./test/e2e ./test/e2e/outage ./test/e2e/badstates
 e2e-quick: e2e ## restore and recover on one small cluster, in a few minutes
 
 .PHONY: e2e-ci
