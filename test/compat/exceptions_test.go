@@ -4,9 +4,6 @@ package main
 // Each of them needs an upgrade step in the changelog.
 func exceptions() map[string][]string {
 	return map[string][]string{
-		"a dry run that skips the checks on the nodes promises a restore that may then be refused": {
-			`kubectl etcd-restore restore --dry-run without a value: was "client", is "server"`,
-		},
 		"a dry run that ignores the installed archivers hides refusals, and its objects switch settings off": {
 			`kubectl etcd-restore archive install --dry-run without a value: was "client", is "server"`,
 		},

@@ -14,11 +14,14 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
+// earlyStop is the first release that stops a cluster which is down while it stages the data.
+const earlyStop = "4825de57"
+
 // The current program can complete or roll back a restore that a released program has begun, and can revert
 // a restore that it has completed. Users have all of these versions.
 func TestReleased(t *testing.T) {
 	s := setUp(t, lab.Options{})
-	for _, commit := range []string{"f50dec0", "3a8b26a", "95c4ab2", "3f6362ad", "3958cf95", "ccf756a0", "a80fa6fc"} {
+	for _, commit := range []string{"f50dec0", "3a8b26a", "95c4ab2", "3f6362ad", "3958cf95", "ccf756a0", "a80fa6fc", earlyStop} {
 		t.Run(commit, func(t *testing.T) { s.testReleased(t, commit) })
 	}
 }
@@ -26,6 +29,9 @@ func TestReleased(t *testing.T) {
 func (s *scene) testReleased(t *testing.T, commit string) {
 	s.node.Write(t, "/opt/bin/released", buildReleased(t, commit, plugin), 0o755)
 	old := func(mode string) []string {
+		if commit == earlyStop {
+			return append([]string{"released", "node"}, append(stoppingFirst(), "--data-dir-mode="+mode)...)
+		}
 		return []string{"released", "node", "run", snapshot, "--yes", "--data-dir-mode=" + mode} // the oldest releases lack "node restore"
 	}
 	kill := func(t *testing.T, line, mode string) {
@@ -33,6 +39,11 @@ func (s *scene) testReleased(t *testing.T, commit string) {
 		if r, reached := s.node.RunUntil(t, line, old(mode)...); !reached {
 			t.Fatalf("the restore was not killed, but ended with %d\n%s%s", r.Code, r.Stdout, r.Stderr)
 		}
+	}
+
+	if commit == earlyStop {
+		kill(t, "done:stage/halt", "manifest")
+		s.resume(t)
 	}
 
 	kill(t, "intent:start/", "manifest")
