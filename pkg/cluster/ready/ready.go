@@ -3,16 +3,13 @@
 package ready
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/archive"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
-	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 )
 
 var (
@@ -43,8 +40,7 @@ type Report struct {
 	Disasters    []Disaster              `json:"disasters"`           // without those that cannot happen to this cluster
 	Preparations []Preparation           `json:"preparations"`        // without those that do not apply to this cluster
 
-	again   string
-	refusal error // why a restore of the backup would fail; nil if no reason is known
+	again string
 }
 
 // Preparation is something that has to be done before a disaster.
@@ -87,9 +83,6 @@ func Judge(f *Facts) *Report {
 	for _, n := range f.Plane.Nodes {
 		r.Nodes = append(r.Nodes, n.Name)
 	}
-	if err := f.Backup.Err; archive.IsVerdict(err) || errors.Is(err, snapshot.ErrCorrupt) {
-		r.refusal = err
-	}
 	if f.Plan != nil {
 		r.Transfer = f.Plan.Estimates.Transfer
 	}
@@ -116,8 +109,7 @@ func Judge(f *Facts) *Report {
 	return r
 }
 
-// Err returns ErrNo or ErrUnknown, unless each disaster has the answer Yes or is accepted. If the backup is damaged, or a
-// restore would refuse it, Err returns the error of that restore instead of ErrNo.
+// Err returns ErrNo or ErrUnknown, unless each disaster has the answer Yes or is accepted.
 func (r *Report) Err() error {
 	names := map[Answer][]string{}
 	for _, d := range r.Disasters {
@@ -126,8 +118,6 @@ func (r *Report) Err() error {
 		}
 	}
 	switch {
-	case len(names[No]) > 0 && r.refusal != nil:
-		return fmt.Errorf("%s for %s: %w", ErrNo.Error(), notation.Named("disaster", names[No]), r.refusal)
 	case len(names[No]) > 0:
 		return fmt.Errorf("%w for %s", ErrNo, notation.Named("disaster", names[No]))
 	case len(names[Unknown]) > 0:

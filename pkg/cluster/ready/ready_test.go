@@ -259,13 +259,13 @@ func TestLossAndExitCode(t *testing.T) {
 	}
 }
 
-// TestErrOfRestore checks that a backup that a restore would refuse is not ready, with the error of that restore.
-func TestErrOfRestore(t *testing.T) {
+// TestRefusedBackup checks that the answer is no if a restore would refuse the backup.
+func TestRefusedBackup(t *testing.T) {
 	t.Parallel()
 	for _, refusal := range []error{soundness.ErrAlarm, archive.ErrAmbiguous, archive.ErrGap, snapshot.ErrCorrupt} {
 		f := prepared(t, 3, nil)
 		f.Backup.Err = refusal
-		if err := Judge(f).Err(); !errors.Is(err, refusal) || errors.Is(err, ErrNo) {
+		if err := Judge(f).Err(); !errors.Is(err, ErrNo) {
 			t.Errorf("%v: %v", refusal, err)
 		}
 	}

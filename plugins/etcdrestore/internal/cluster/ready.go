@@ -41,9 +41,7 @@ The cluster and the backup are not changed. This program stays on the nodes
 until you run cleanup. TMPDIR needs space for the database, and for the copy of
 the archive, if there is one.
 
-The exit code is 4 if any answer is no, otherwise 1 if any is unknown. If a
-restore of the backup would fail, it is that of the restore: 5 for damage, and 6
-for a refusal.`,
+The exit code is 4 if any answer is no, otherwise 1 if any is unknown.`,
 		Example: `  # With the installed archive, or the nightly cron job
   kubectl etcd-restore ready --ssh root@cp1,root@cp2,root@cp3
 
