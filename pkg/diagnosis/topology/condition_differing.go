@@ -84,7 +84,10 @@ func (c *ControlPlane) replaceOdd(ids []string, alarm bool) (a advice) {
 	unidentified := slices.Contains(ids, "") // an alarm names no member
 	removed := len(odd) == 0 && !unidentified
 	switch {
-	case v.Voters == 1, removed:
+	case v.Voters == 1 && !removed:
+		a.Then(decision.Disarm)
+		a.Say(lead+"it found different data before the other members were removed, so values may be wrong.", "Restore an earlier backup, or keep this data and disarm the alarm.")
+	case removed:
 		a.Then(decision.Disarm)
 		a.Say(lead + "it found different data in a member that was removed since. Disarm that alarm.")
 	case unidentified, v.Voters-len(odd) < safety.Majority(v.Voters):
