@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/task"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
 )
 
@@ -84,6 +85,11 @@ func (k *KV) MemberList(ctx context.Context) ([]Member, error) {
 func (k *KV) Snapshot(ctx context.Context, sink Sink, opts StreamOptions) error {
 	_, err := k.client.Snapshot(ctx, k.Endpoint(), sink, opts)
 	return err
+}
+
+// State returns the alarms of the member that gets the requests. It has none if the user may not read the status.
+func (k *KV) State(ctx context.Context) soundness.State {
+	return k.client.StateAt(ctx, k.client.Status(ctx, k.Endpoint()))
 }
 
 // txn sends a transaction, and repeats it until a member answers. So it must only write if a comparison shows that it has

@@ -14,8 +14,10 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/etcd-restore/etcd-restore/pkg/backup/undosource"
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
+	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/keyspace"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
@@ -25,6 +27,9 @@ import (
 func openLive(ctx context.Context, cluster *etcdclient.KV, selected Selection, p Progress) (source, error) {
 	if _, err := cluster.Revision(ctx, selected.span().From); err != nil { // the member may lack the last writes until it is read
 		return nil, err
+	}
+	if err := cluster.State(ctx).Check(soundness.Undo); err != nil {
+		return nil, hint.New(err, "use the endpoint of another member, or a backup from before the alarm")
 	}
 
 	copied, err := copyHistory(ctx, cluster, p)
