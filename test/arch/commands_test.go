@@ -43,6 +43,8 @@ func onlySnapshotX() map[string]string {
 		"object/plain.go":                   "write keys of other programs",
 		"pkg/snapshot/soundness/values.go":  "copy a snapshot whose SHA-256 is wrong, or that has the alarm CORRUPT",
 		"results/saved.go":                  "raise the revision in a copy of a snapshot",
+		"pkg/backup/archiver/sound.go":      "only etcdctl-snapshot-x runs the archiver",
+		"pkg/backup/keyundo/archive.go":     "copy a state of an archive that has the alarm CORRUPT",
 		"internal/archivecmd/keys.go":       "read every snapshot of an archive",
 		"internal/command/instead.go":       "run a command that only etcdctl-snapshot-x has, such as hashkv",
 		"pkg/etcdclient/explain.go":         "log in to etcd with a password",

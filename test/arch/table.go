@@ -39,7 +39,7 @@ func Restrictions() []Restriction {
 		}},
 		{decoding(), Folders{"pkg/kube/encryption", "pkg/host/staticpod"}},
 		{append(ground(), Ban{"*.*/...", "revision is arithmetic: pass it plain numbers"}), Folders{"pkg/storage/revision"}},
-		{library(), Folders{"pkg/bucket", "pkg/snapshot/savefile", "pkg/etcdclient", "pkg/archive", "pkg/backup"}},
+		{library(), Folders{"pkg/bucket", "pkg/snapshot/savefile", "pkg/restore/identity", "pkg/etcdclient", "pkg/archive", "pkg/backup"}},
 		{silent(), Folders{"pkg/run", "pkg/link/nodeapi", "pkg/link/nodeserver", "pkg/cluster"}},
 		{tree(), Folders{"cmd/etcdctl-snapshot-x", "plugins/internal", "plugins/snapshotx"}},
 		{printing(), Folders{"plugins/etcdrestore"}},

@@ -15,7 +15,7 @@ func mayReadText() map[string][]string {
 	return map[string][]string{
 		"etcd, gRPC and TLS only give a text": {
 			"pkg/base/reason.Relayed", "pkg/etcdclient.explain", "pkg/etcdclient.denied", "pkg/etcdclient.disconnected", "pkg/etcdclient.speaksGRPC",
-			"pkg/etcdclient.explainTLS", "pkg/etcdclient.withoutCluster", "pkg/etcdclient.reconfigure", "pkg/etcdclient.txn", "pkg/etcdclient.explainTxn",
+			"pkg/etcdclient.explainTLS", "pkg/etcdclient.withoutCluster", "pkg/etcdclient.reconfigure", "pkg/etcdclient.temporary", "pkg/etcdclient.explainTxn",
 		},
 		"Kubernetes and container runtimes only give a text": {
 			"pkg/host/apiserver.TryPod",
