@@ -35,6 +35,10 @@ func (l *Log) compare(was *version, now version) (c Change, selected bool) {
 		return c, l.All
 	}
 
+	if l.Lifetimes {
+		return l.lifetime(c, newest)
+	}
+
 	m, err := l.decoder.Metadata(newest.key, newest.value)
 	if err != nil {
 		c.Err = err
@@ -75,6 +79,21 @@ func (l *Log) compare(was *version, now version) (c Change, selected bool) {
 		return c, true
 	}
 	return c, kubeobject.IsWritten(o)
+}
+
+// lifetime completes a change for Options.Lifetimes, and reports whether it is selected. newest is the last version of the object.
+func (l *Log) lifetime(c Change, newest version) (_ Change, selected bool) {
+	if c.Op == Changed {
+		m, err := l.decoder.Metadata(newest.key, newest.value)
+		if err != nil || m.DeletionTimestamp == nil {
+			return c, false
+		}
+		c.Op = Deleting
+	}
+	if c.Op != Created {
+		c.Object, c.Err = l.decoder.Object(newest.key, newest.value, newest.revision)
+	}
+	return c, true
 }
 
 // message returns the text of an event, in either version of the events API.

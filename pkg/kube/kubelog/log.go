@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
@@ -40,6 +41,8 @@ type Change struct {
 	UID       types.UID        // "": unknown
 	Owners    []types.UID      // of the objects with which the garbage collector deletes it
 	Err       error            // why the other fields are incomplete
+
+	Object *unstructured.Unstructured // the last version, for Deleting and Deleted with Options.Lifetimes; nil: unknown
 }
 
 // Gap is a period that the archive does not cover.
@@ -68,6 +71,9 @@ type Options struct {
 	Made   bool                       // include objects that controllers create, and not only the deletions of Generated ones
 	Status bool                       // include changes of fields that users do not write
 	All    bool                       // include objects that change all the time
+
+	// Lifetimes selects only creations and deletions, and compares no fields. Each version with a deletion timestamp is Deleting.
+	Lifetimes bool
 
 	Secret    bool   // Change.Fields may contain the data of Secrets
 	Prefix    string // --etcd-prefix of the API servers; "": determined from the keys

@@ -39,13 +39,13 @@ func (c *Cluster) Lost(ctx context.Context, s Snapshot, want Selection) (lost Lo
 	var missing []*past
 	var mu sync.Mutex
 	err = each(ctx, deleted, nil, func(ctx context.Context, p *past) error {
-		live, err := c.get(ctx, c.kindOf(&Item{Path: p.Path}), p.Namespace, p.Name)
-		if live == nil || live.GetDeletionTimestamp() != nil {
+		lacks, err := c.lacks(ctx, p.Path)
+		if lacks {
 			mu.Lock()
 			defer mu.Unlock()
 			missing = append(missing, p)
 		}
-		return ofConnection(err)
+		return err
 	})
 	if err != nil || len(missing) == 0 {
 		return lost, err
@@ -59,4 +59,10 @@ func (c *Cluster) Lost(ctx context.Context, s Snapshot, want Selection) (lost Lo
 	}
 	lost.Revision = ops.before(Moment{Revision: last(missing).until - 1}, missing, s.Index.Compacted).Revision
 	return lost, nil
+}
+
+// lacks reports whether an object is missing, is being deleted, or cannot be read.
+func (c *Cluster) lacks(ctx context.Context, path kubeobject.Path) (bool, error) {
+	live, err := c.get(ctx, c.kindOf(&Item{Path: path}), path.Namespace, path.Name)
+	return live == nil || live.GetDeletionTimestamp() != nil, ofConnection(err)
 }

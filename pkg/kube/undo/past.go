@@ -31,6 +31,7 @@ type past struct {
 	undecodable bool              // a state cannot be decoded
 	labels      labels.Set
 	now         digest // the content of the oldest state that was read of the existing object
+	last        digest // the content before the deletion
 	done        bool
 
 	change     *past // the last change of the existing object; nil: it has none
@@ -208,6 +209,7 @@ func (p *past) follow(e kubeobject.Entry, o *unstructured.Unstructured) {
 	case p.deleted:
 		p.whole = true
 		p.from = e.Create
+		p.last = written
 		p.done = true
 		hasContent := p.Path == namespaceOf(p.Name) || p.Resource.String() == claimResource || p.Resource.String() == crdResource // outside of the object
 		p.replaced = !p.missing && !p.disposable && (hasContent || !same)

@@ -80,7 +80,9 @@ or read, or if a PVC's old volume exists but is not bound to it. With --yes, it
 is also 4 if nothing was restored although existing objects differ, or although
 the last change may be the mistake. Without --revision or @MOMENT, it is 4 if
 there is nothing to restore although the history has deleted objects that are
-still missing, or because the last part of an archive has no deletion.`,
+still missing, or because an archive has no deletion. With an archive, it is
+also 4 if any part of it, or etcd's history after it, has another deletion of
+selected objects that stay missing. undo lists these deletions.`,
 		Example: `  # A namespace was just deleted, and there is no backup
   kubectl etcd-restore undo live namespaces/shop
 
@@ -156,7 +158,7 @@ type UndoOptions struct {
 
 	repairCommand string // reverts the last change, which only returned an object to an earlier state; "": there is no such change
 	repairInDoubt bool   // another client than undo has made that change
-	doubt         error  // why a result without writes is not a success; nil: it is one
+	doubt         error  // why a result without failed objects is not a success; nil: it is one
 
 	scanned   bool     // the history was searched for encrypted objects
 	moreHosts []string // that a suggested command adds to --ssh
@@ -262,6 +264,10 @@ func (o *UndoOptions) choose(ctx context.Context, f *snapshot.File, opts kubeobj
 	if o.Change == 0 {
 		chooses := o.leavesStateToUndo()
 		s, want, err := o.findState(ctx, f, opts)
+		if chooses && want.Wanted != nil && isNotInHistory(err) {
+			found, searchErr := o.searchElsewhere(ctx, opts, s, want, nil)
+			return s, nil, cmp.Or(searchErr, found.explainAbsence(err))
+		}
 		if err == nil {
 			err = o.warnOfReplacement(ctx, s, want)
 		}
@@ -275,7 +281,7 @@ func (o *UndoOptions) choose(ctx context.Context, f *snapshot.File, opts kubeobj
 		return s, func(ctx context.Context, c *undo.Cluster) (*undo.Plan, error) {
 			plan, err := find(ctx, c)
 			if err == nil && chooses {
-				err = o.findDoubt(ctx, c, s, want, plan)
+				err = o.findDoubt(ctx, c, opts, s, want, plan)
 			}
 			if err != nil {
 				return nil, err

@@ -37,8 +37,20 @@ func (o *UndoOptions) saveLive(ctx context.Context) error {
 
 	o.Snapshot = file
 	o.live = true
-	o.Nodes.Say("saved %s: it contains the history, which etcd will soon compact, and the cluster's Secrets. It stays for an hour to a day, or until cleanup", o.Snapshot)
+	o.noteSaved(file)
 	return nil
+}
+
+// noteSaved prints that a file with etcd's history stays.
+func (o *UndoOptions) noteSaved(file string) {
+	o.Nodes.Say("saved %s: it contains the history, which etcd will soon compact, and the cluster's Secrets. It stays for an hour to a day, or until cleanup", file)
+}
+
+// liveCommand returns this command line with "live" as its source.
+func (o *UndoOptions) liveCommand() string {
+	live := *o
+	live.Snapshot = undosource.Live
+	return live.command(0)
 }
 
 // withHistory adds to the hint of a failed selection why the file of "live" stays.
@@ -46,7 +58,11 @@ func (o *UndoOptions) withHistory(err error) error {
 	if !o.live || errors.Is(err, context.Canceled) {
 		return err
 	}
-	next := hint.Advise("the saved history stays, because etcd soon compacts its own. To select other objects from it, give it instead of live: %s", output.Quote(o.Snapshot))
+	return withAdvice(err, hint.Advise("the saved history stays, because etcd soon compacts its own. To select other objects from it, give it instead of live: %s", output.Quote(o.Snapshot)))
+}
+
+// withAdvice adds a line to the hint of an error.
+func withAdvice(err error, next hint.Advice) error {
 	if hint.Of(err) == "" {
 		return hint.New(err, "%s", next)
 	}
