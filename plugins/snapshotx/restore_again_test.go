@@ -277,3 +277,19 @@ func TestArchiveOnEachHost(t *testing.T) {
 		t.Error("--all-members gives two states the same IDs")
 	}
 }
+
+// TestPrintedCommandsRunOnce repeats the commands of a refusal. They have a token and a number, but the user has chosen neither.
+func TestPrintedCommandsRunOnce(t *testing.T) {
+	t.Parallel()
+	line, host := guide(plainSnapshot(t, true), "m1", loopback3), newMachine(t)
+	earlier := host.restores(line)
+	for range 2 {
+		host.wipe()
+		line = host.refuses(line, reason.RestoredBefore)[0]
+		next := host.restores(line)
+		if next.ClusterID == earlier.ClusterID || next.Revision.Restored <= earlier.Revision.Restored {
+			t.Errorf("%+v repeats %+v", next, earlier)
+		}
+		earlier = next
+	}
+}

@@ -81,7 +81,7 @@ func (r *Request) Decide(ctx context.Context) (cfg restore.Config, err error) {
 	cfg.Accept = r.checkOldMembers
 	switch {
 	case r.likeEtcdutl():
-		cfg.Cluster, err = withToken(cfg.Cluster, r.Token)
+		return r.asGiven(ctx, cfg)
 	case r.NeedsFile():
 		return r.forOneHost(ctx, cfg)
 	case r.OneOfSeveral():
@@ -90,6 +90,22 @@ func (r *Request) Decide(ctx context.Context) (cfg restore.Config, err error) {
 		cfg.Cluster, err = r.wholeCluster(ctx)
 	}
 	return cfg, err
+}
+
+// asGiven returns cfg with the user's token. If this program has printed that token in its commands for all hosts, the user has
+// not chosen the exception to I4, so a second use is refused.
+func (r *Request) asGiven(ctx context.Context, cfg restore.Config) (restore.Config, error) {
+	given, err := withToken(cfg.Cluster, r.Token)
+	if err != nil {
+		return cfg, err
+	}
+	if r.OneOfSeveral() && isPrinted(r.Token) {
+		if repeated := r.checkIDs(ctx, given); repeated != nil {
+			return cfg, r.refuse(ctx, cfg, repeated)
+		}
+	}
+	cfg.Cluster = given
+	return cfg, nil
 }
 
 // uniqueToken returns a token that no other restore has. It begins with the user's token, if there is one.
@@ -188,13 +204,21 @@ func (r *Request) inDetail(cause error) error {
 	return fmt.Errorf("%w: %s is one of %d", cause, r.Config.Targets[0].Member, len(r.Config.Cluster.Members))
 }
 
-// checkRecords returns ErrRepeated if an earlier result may have served with the IDs of c, or with the revisions of plan.
-func (r *Request) checkRecords(ctx context.Context, c *membership.Cluster, plan *restore.Plan) error {
+// checkIDs returns ErrRepeated if an earlier result may have served with the IDs of c.
+func (r *Request) checkIDs(ctx context.Context, c *membership.Cluster) error {
 	member, _ := c.Member(r.Config.Targets[0].Member)
 	for _, e := range r.Records.ofCluster(c) {
 		if e.MemberID == schema.MemberKey(member.ID) && e.inspect(ctx).mayHaveServed {
 			return fmt.Errorf("%w: %s had the same data and IDs, and may have served, so its members could join with other data", ErrRepeated, e)
 		}
+	}
+	return nil
+}
+
+// checkRecords returns ErrRepeated if an earlier result may have served with the IDs of c, or with the revisions of plan.
+func (r *Request) checkRecords(ctx context.Context, c *membership.Cluster, plan *restore.Plan) error {
+	if err := r.checkIDs(ctx, c); err != nil {
+		return err
 	}
 	if err := checkCleared(r.reached(ctx, plan), plan.Revision.Restored); err != nil {
 		return fmt.Errorf("%w: %w", ErrRepeated, err)
@@ -205,7 +229,8 @@ func (r *Request) checkRecords(ctx context.Context, c *membership.Cluster, plan 
 // reached returns the revisions that earlier restores of the same old cluster may have served at the member's address. It
 // returns none if the user has chosen a number for a file, or wants to keep the revision.
 func (r *Request) reached(ctx context.Context, plan *restore.Plan) (seen []revision.Evidence) {
-	if r.hasNumber() && (r.Source == File || r.Config.Bump.By == 0) {
+	chosen := r.Source == File && !isPrinted(r.Token)
+	if r.hasNumber() && (chosen || r.Config.Bump.By == 0) {
 		return nil
 	}
 	member, _ := r.Config.Cluster.Member(r.Config.Targets[0].Member)

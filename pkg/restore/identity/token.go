@@ -38,6 +38,14 @@ func withToken(c *membership.Cluster, token string) (*membership.Cluster, error)
 // randomToken matches a token that ends with the result of [membership.NewToken].
 var randomToken = regexp.MustCompile(`etcd-restore-[0-9a-f]{32}$`)
 
+// dataSuffix matches a result of dataToken.
+var dataSuffix = regexp.MustCompile(`-data-[0-9a-f]{16}$`)
+
+// isPrinted reports whether a token is from the commands that this program prints for the other hosts.
+func isPrinted(token string) bool {
+	return randomToken.MatchString(token) || dataSuffix.MatchString(token)
+}
+
 // dataToken returns token with a suffix that only restores with the same result share. A token that already has this
 // suffix is returned unchanged, so that the commands for the other hosts can repeat it.
 func dataToken(ctx context.Context, token string, f *snapshot.File, cfg restore.Config, plan *restore.Plan) (string, error) {
@@ -56,16 +64,18 @@ func dataToken(ctx context.Context, token string, f *snapshot.File, cfg restore.
 // of the file would also separate two snapshots with the same content, because each member arranges its pages differently.
 func dataDigest(ctx context.Context, f *snapshot.File, cfg restore.Config, plan *restore.Plan) ([]byte, error) {
 	hash := sha256.New()
-	add := func(bucket string, key, value []byte) error {
+	add := func(bucket string, key, value []byte) {
 		fmt.Fprintln(hash, bucket, len(key), len(value))
 		hash.Write(key)
 		hash.Write(value)
-		return nil
 	}
 	fmt.Fprintln(hash, plan.Revision.Restored, plan.Revision.Compacted)
 
 	afterAllDeletes := plan.Revision.Snapshot + 1
-	err := f.Live(ctx, afterAllDeletes, nil, func(key, value []byte) error { return add(schema.KeyBucket, key, value) })
+	err := f.Live(ctx, afterAllDeletes, nil, func(key, value []byte) error {
+		add(schema.KeyBucket, key, value)
+		return nil
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -78,10 +88,10 @@ func dataDigest(ctx context.Context, f *snapshot.File, cfg restore.Config, plan 
 		kept = append(kept, schema.AlarmBucket)
 	}
 	err = f.Entries(func(bucket string, key, value []byte) error {
-		if !slices.Contains(kept, bucket) {
-			return nil
+		if slices.Contains(kept, bucket) {
+			add(bucket, key, value)
 		}
-		return add(bucket, key, value)
+		return nil
 	})
 	return hash.Sum(nil), err
 }
