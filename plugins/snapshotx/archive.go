@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -285,12 +286,23 @@ func explainSeal(ctx context.Context, place *archive.Archive, err error) error {
 
 // spool returns a directory for changes that are not in the archive yet. Each archive has its own.
 func (o *ArchiveOptions) spool() (string, error) {
-	dir := o.Spool
+	dir, url := o.Spool, o.URL
 	if dir == "" {
 		var err error
+		if url, err = absoluteURL(url); err != nil { // archivers in different working directories share the default
+			return "", err
+		}
 		if dir, err = secretpath.Spool.Create(); err != nil {
 			return "", exitcode.Usage(output.WithHint(fmt.Errorf("no directory for changes that are not in the archive yet: %w", err), "give a directory with --spool"))
 		}
 	}
-	return filepath.Join(dir, fmt.Sprintf("%x", sha256.Sum256([]byte(o.URL)))[:16]), nil
+	return filepath.Join(dir, fmt.Sprintf("%x", sha256.Sum256([]byte(url)))[:16]), nil
+}
+
+// absoluteURL returns a relative directory with its absolute path, and any other URL unchanged.
+func absoluteURL(url string) (string, error) {
+	if strings.Contains(url, "://") || filepath.IsAbs(url) {
+		return url, nil
+	}
+	return filepath.Abs(url)
 }
