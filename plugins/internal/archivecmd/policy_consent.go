@@ -71,20 +71,26 @@ func (p *Policy) Explain(err error, outcome string, retype Retype) error {
 	return output.WithHint(err, "%s\nto give up older %s: %s", adviceToStay(refusal, retype), notation.List(lossWords(refusal.Needed)), retype(consenting))
 }
 
+const keepEverything = "to keep everything, copy without a policy, and do not prune"
+
 // adviceToStay returns how the user avoids the losses of a refused policy.
 func adviceToStay(r *retention.Refusal, retype Retype) hint.Advice {
 	switch {
 	case r.Keeps == nil || !r.Keeps.Deletes() || len(r.New.LossesFrom(*r.Keeps)) == 0:
-		return hint.Advise("to keep everything, use no policy")
+		return hint.Advise(keepEverything)
 	case !r.Copy:
 		return hint.Advise("to keep the current policy: %s", retype(policyFor(*r.Keeps)))
 	}
 
-	source := policyFor(*r.Keeps)
-	if r.LosesAnyway {
-		source.GiveUp = r.Keeps.LossesFrom(retention.Everything())
+	longest := *r.Keeps
+	for tier, period := range r.New {
+		longest[tier] = max(longest[tier], period)
 	}
-	return hint.Advise("to keep everything, use no policy. To keep only what the source keeps: %s", retype(source))
+	both := policyFor(longest)
+	if r.LosesAnyway {
+		both.GiveUp = longest.LossesFrom(retention.Everything())
+	}
+	return hint.Advise("%s. To keep what this policy or the source's keeps: %s", keepEverything, retype(both))
 }
 
 // lossWords returns the data that the tiers with these names keep, for a message.
