@@ -160,7 +160,7 @@ func (o *UndoOptions) errSeveral(c keyundo.Choice) error {
 			"choose what to restore.%s%s", o.listDeletions(h), o.offerNewest(c))
 	}
 	return output.WithHint(fmt.Errorf("%.0w%s has %d deletions of %s since revision %d", keyundo.ErrSeveral, o.Source, len(h.Deletions), o.selectionWords(), h.Oldest.Revision),
-		"choose one. Without --deleted-until, its command also restores the keys of later deletions, but possibly with older values.%s", o.listDeletions(h))
+		"choose one. If you omit --deleted-until, a command also restores the keys of later deletions, possibly with older values.%s", o.listDeletions(h))
 }
 
 // offerNewest returns lines with the command for the newest state of a backup, if that has any of the keys.

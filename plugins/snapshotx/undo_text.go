@@ -122,6 +122,8 @@ func (r *undoReport) summarize(p *output.Page) {
 	rest := output.Prefixed("; ", strings.Join(others, ", "))
 
 	switch writes := r.Create + r.Replace; {
+	case writes == 0 && r.Differs+r.Spared > 0:
+		p.Section("No key is restored%s.", rest)
 	case writes == 0:
 		p.Section("Nothing to restore%s.", rest)
 	case r.DryRun:

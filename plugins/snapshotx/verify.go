@@ -249,7 +249,7 @@ func (o *VerifyOptions) verifyArchive(ctx context.Context, url string) error {
 
 	switch {
 	case report.Damaged:
-		return output.WithHint(fmt.Errorf("%s: %w", url, errArchiveFindings), "the rest can still be restored. To list it: %s", hint.Archive("status", url))
+		return output.WithHint(fmt.Errorf("%s: %w", url, errArchiveFindings), "to list what can still be restored: %s", hint.Archive("status", url))
 	case refusal != nil:
 		return refusal
 	case unchecked != nil:
