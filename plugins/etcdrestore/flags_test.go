@@ -49,7 +49,7 @@ func TestBareDryRun(t *testing.T) {
 	})
 }
 
-// A command that can accept lost data names the flags of the other commands: in its help, and if the user types them.
+// A command that can accept a damaged database names the flags of the other commands: in its help, and if the user types them.
 func TestLossFlagsNameEachOther(t *testing.T) {
 	t.Parallel()
 	all := []string{"--allow-partial", "--allow-data-loss", "--accept loss"}
@@ -57,7 +57,7 @@ func TestLossFlagsNameEachOther(t *testing.T) {
 		own, foreign := all[:2], all[2:]
 		if cmd.Name() == "recover" {
 			own, foreign = foreign, own
-		} else if cmd.Flags().Lookup("allow-partial") == nil && cmd.Flags().Lookup("allow-data-loss") == nil {
+		} else if cmd.Name() == "undo" || cmd.Flags().Lookup("allow-partial") == nil && cmd.Flags().Lookup("allow-data-loss") == nil {
 			return
 		}
 

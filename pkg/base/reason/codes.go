@@ -43,7 +43,7 @@ const (
 // Reasons about plain keys.
 const (
 	NoSuchKey        Code = "no-such-key"       // the source of undo has none of the selected keys, or no deletion of them
-	SeveralDeletions Code = "several-deletions" // the source of undo has more than one deletion of the selected keys
+	SeveralDeletions Code = "several-deletions" // the source of undo has more than one deletion of the selected keys, or is a snapshot from after a deletion
 )
 
 // Reasons about servers.
@@ -101,7 +101,7 @@ const (
 	StoreSetting  Code = "store-setting"  // a backup storage setting is invalid
 	StoreDenied   Code = "store-denied"   // the backup storage denies the request
 	NoArchive     Code = "no-archive"     // there is no archive at the URL
-	NotArchived   Code = "not-archived"   // the archive does not cover the point in time
+	NotArchived   Code = "not-archived"   // the archive does not cover the point in time, or the backup of undo lacks values that etcd's history has
 	ArchiveGap    Code = "archive-gap"    // a segment of the archive is missing
 	ArchiveKey    Code = "archive-key"    // the key of the archive is missing or wrong
 	ArchiveForged Code = "archive-forged" // an object in the archive differs from what was archived

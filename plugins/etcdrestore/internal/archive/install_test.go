@@ -131,7 +131,7 @@ func TestCreationNeedsConsent(t *testing.T) {
 		"it is on this machine":  {here, here, true, "mkdir -p -m 700 " + here},
 		"the same, without flag": {here, here, false, "mkdir -p -m 700 " + here},
 	} {
-		o := &ArchiveInstallOptions{yes: tc.yes, ClusterOptions: &cli.ClusterOptions{Options: cli.NewOptions()}}
+		o := &ArchiveInstallOptions{yes: tc.yes, DryRun: dryRunNone, ClusterOptions: &cli.ClusterOptions{Options: cli.NewOptions()}}
 		dir := &archivers.Directory{Path: tc.path, Nodes: []transport.Node{transport.NewLocal("cp1", "")}, States: []inventory.DirState{{Missing: tc.missing}}}
 		err := o.confirmCreation(t.Context(), dir)
 		next := hint.Target{Program: "x", Line: " archive install DIR"}.Hint(err)
