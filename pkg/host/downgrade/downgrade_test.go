@@ -320,3 +320,26 @@ func TestKubeadmOutsidePath(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// TestEncryptionSinceUpgrade checks that no old manifest turns the encryption off, and follows the hint of the refusal.
+func TestEncryptionSinceUpgrade(t *testing.T) {
+	t.Parallel()
+	const program, encrypting = "    - kube-apiserver\n", "    - kube-apiserver\n    - --encryption-provider-config=/etc/kubernetes/pki/keys.yaml\n"
+	old := written(t, "v1.36-plain")
+	n := written(t, "").with(t, program, encrypting).node(t)
+	old.backUp(t, n, "2026-12-02-00-00-00")
+	past := old.past(t, old.mirrors(t, "cp1")...)
+
+	if _, err := past.Manifests(t.Context(), n); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "lacks --encryption-provider-config") {
+		t.Fatalf("got %v", err)
+	}
+
+	old.with(t, program, encrypting).backUp(t, n, "old")
+	found, err := past.Manifests(t.Context(), n)
+	kit.Must(t, err)
+	for _, m := range found {
+		if m.Component == nodesetup.APIServerComponent && !isEncrypting(m.Manifest) {
+			t.Errorf("the manifest from %s has no encryption", m.Source)
+		}
+	}
+}

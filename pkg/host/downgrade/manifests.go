@@ -11,6 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 )
 
@@ -152,10 +153,17 @@ func (s *search) find(ctx context.Context, component string) (Manifest, error) {
 
 // adapt returns an old manifest for this node, and for the version of etcd in it.
 func (s *search) adapt(component string, m *staticpod.Manifest) (_ *staticpod.Manifest, err error) {
+	if component == nodesetup.APIServerComponent && isEncrypting(s.node.Current[component]) && !isEncrypting(m) {
+		return nil, fmt.Errorf("it lacks --%s, so new Secrets would be stored unencrypted", kubeadm.EncryptionFlag)
+	}
 	if component == nodesetup.EtcdComponent {
 		if m, err = withFlagsOf(cmp.Or(notation.MinorVersion(versionOf(Image(m, component))), s.Etcd), m); err != nil {
 			return nil, err
 		}
 	}
 	return s.node.Adapt(component, m)
+}
+
+func isEncrypting(server *staticpod.Manifest) bool {
+	return kubeadm.SafeguardsOf(server).Encryption != ""
 }
