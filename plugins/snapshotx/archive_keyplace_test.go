@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/need"
 )
 
 // TestReadingKeyIsKeptApart checks that no command brings a reading key and its archive together.
@@ -60,4 +61,19 @@ func TestRejectedSnapshotInWorkTree(t *testing.T) {
 	if found, err := filepath.Glob("late.db?*"); err != nil || len(found) > 0 {
 		t.Errorf("%q, %v", found, err)
 	}
+}
+
+// TestDefaultDataDirInWorkTree checks that git does not take a restored database, and that etcd starts with it.
+func TestDefaultDataDirInWorkTree(t *testing.T) {
+	t.Parallel()
+	need.Program(t, "git")
+	c, host := etcdtest.New(t, etcdtest.Config{Version: etcdtest.V37}), newMachine(t)
+	succeeded(t, host.shell("git init --quiet"))
+	plan := host.restores(guide(plainSnapshot(t, true), c.Members[0].Name, c.InitialCluster()))
+
+	if got := host.shell("git add -A && git ls-files"); got.code != 0 || got.out != "" {
+		t.Errorf("%+v", got)
+	}
+	c.Members[0].DataDir = plan.Members[0].DataDir
+	c.Start(t)
 }

@@ -19,6 +19,7 @@ func exitTable() exitcode.Table {
 	return slices.Concat(exitcode.Table{
 		{Is: errReport, Code: exitcode.NeedsPerson},
 		{Is: errUndone, Code: exitcode.NeedsPerson},
+		{Is: errNotIgnored, Code: exitcode.NeedsPerson},
 		{Is: membership.ErrInvalid, Code: exitcode.BadUsage},
 		{Is: restore.ErrConfig, Code: exitcode.BadUsage},
 		{Is: errFindings, Code: exitcode.Integrity},

@@ -15,11 +15,13 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/base/secretpath"
 	"github.com/etcd-restore/etcd-restore/pkg/membership"
 	"github.com/etcd-restore/etcd-restore/pkg/restore"
 	"github.com/etcd-restore/etcd-restore/pkg/restore/evidence"
 	"github.com/etcd-restore/etcd-restore/pkg/restore/identity"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot/soundness"
+	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/revision"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/archivecmd"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -158,6 +160,10 @@ func (o *RestoreOptions) restore(ctx context.Context, request *identity.Request)
 
 	reporter.Finish()
 	request.Remember(plan)
+	if err := o.hideDefaults(ctx, plan); err != nil {
+		return err
+	}
+
 	o.annotate(cfg, plan)
 	plan.Notes = append(plan.Notes, o.owners(plan)...)
 	others := o.otherHosts(cfg, plan)
@@ -377,6 +383,22 @@ func (o *RestoreOptions) AddFlags(fs *pflag.FlagSet) {
 
 // Complete keeps the flag set, which knows which flags were given.
 func (o *RestoreOptions) Complete(fs *pflag.FlagSet) { o.flags = fs }
+
+var errNotIgnored = errors.New("git may not ignore it")
+
+// hideDefaults keeps the restored directories out of git, unless the user has named their place. A refusal would stop the
+// commands of etcd's recovery guide.
+func (o *RestoreOptions) hideDefaults(ctx context.Context, plan *restore.Plan) error {
+	if o.DataDir != "" || o.given("output-dir") {
+		return nil
+	}
+	for _, m := range plan.Members {
+		if err := secretpath.Hide(ctx, string(datadir.MemberDirOf(m.DataDir))); err != nil {
+			return output.WithHint(fmt.Errorf("%s is restored, but %w: %w", m.DataDir, errNotIgnored, err), "move it out of the git work tree")
+		}
+	}
+	return nil
+}
 
 func (o *RestoreOptions) given(flag string) bool { return o.flags != nil && o.flags.Changed(flag) }
 

@@ -29,6 +29,14 @@ func Check(ctx context.Context, path string) error {
 		hint.Path(name), hint.Path(filepath.Join(filepath.Dir(path), ignoreFile)))
 }
 
+// Hide makes git ignore all files in a directory, unless Check accepts that directory.
+func Hide(ctx context.Context, dir string) error {
+	if Check(ctx, dir) == nil {
+		return nil
+	}
+	return ignoreFilesIn(dir)
+}
+
 // NewSnapshot returns the path for a new snapshot with this file name: in the current directory if Check accepts that,
 // and otherwise in Snapshots, which it then creates.
 func NewSnapshot(ctx context.Context, name string) (string, error) {
