@@ -31,13 +31,19 @@ func (s *scene) checkStored(t *testing.T, name string, stored map[state]string) 
 	encryption := filepath.Join(t.TempDir(), "encryption.yaml")
 	kit.Must(t, os.WriteFile(encryption, []byte(archivetest.EncryptionConfig()), 0o600))
 
+	pki := filepath.Join(t.TempDir(), "pki")
+	kept := filepath.Join(kit.Root(t), "test/compat/testdata/pki")
+	if code, output := s.run(t, kept, "k archive get-pki ./archive "+pki+" --archive-key archive-read.key"); code != 0 {
+		t.Fatal(output)
+	}
+
 	cells := readTable(t, name)
 	for _, column := range cells.states {
 		t.Run(string(column), func(t *testing.T) {
 			if stored[column] == "" {
 				t.Fatal("storedStates does not make this state")
 			}
-			inputs := map[string]string{"state": stored[column], "intact.db": stored["intact.db"], "encryption.yaml": encryption}
+			inputs := map[string]string{"state": stored[column], "intact.db": stored["intact.db"], "encryption.yaml": encryption, "pki": pki}
 			s.checkColumn(t, cells, column, inputs)
 		})
 	}
