@@ -143,16 +143,22 @@ func (g *Guard) loses(ctx context.Context, keeps Periods) (_ bool, err error) {
 }
 
 // consentToUnread is Check for an archive whose records could not be read. If its store does not work at all, that
-// is the error.
+// is the error. An empty copy has no record and nothing to lose.
 func (g *Guard) consentToUnread(ctx context.Context, cause error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	empty := true
 	for _, err := range g.Archive.Bucket.List(ctx, "", "") {
 		if err != nil {
 			return err
 		}
+		empty = false
 		break
+	}
+	if empty && g.Copy {
+		g.passed = true
+		return nil
 	}
 	return Previous{Of: g.Archive.Bucket.URL(), Unknown: cause}.Consent(g.Keeps, g.GiveUp)
 }
