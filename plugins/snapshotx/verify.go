@@ -219,6 +219,10 @@ func (o *VerifyOptions) verifyArchive(ctx context.Context, url string) error {
 		return err
 	}
 
+	if unchecked == nil {
+		notes.remove()
+	}
+
 	var refusal error
 	if !report.Damaged && unchecked == nil {
 		switch err := a.CheckRestore(ctx, url, reporter); {
@@ -236,9 +240,6 @@ func (o *VerifyOptions) verifyArchive(ctx context.Context, url string) error {
 		return err
 	}
 
-	if unchecked == nil {
-		notes.remove()
-	}
 	if report.OK {
 		report.stale = o.staleWarning(ctx, url)
 	}
