@@ -52,7 +52,7 @@ func TestAzure(t *testing.T) {
 	const aged = "azure://backups/aged"
 	t.Setenv("ETCDCTL_ARCHIVE_KEY", "")
 	must("", "archive", "copy", threeDays(t, archive.Key{}), aged)
-	must("", "archive", "prune", aged, "--keep", "1s", "--yes")
+	must("", "archive", "prune", aged, "--keep", "1s", "--give-up", "changes", "--yes")
 	must("Snapshots: 2,", "status", aged)
 }
 

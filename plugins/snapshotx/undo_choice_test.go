@@ -214,7 +214,7 @@ func TestUndoOfOneDeletion(t *testing.T) {
 			t.Errorf("%s: %+v", command, report)
 		}
 		e.has("/app/", routes)
-		e.paste(0, "Nothing to restore", command)
+		e.paste(0, "No key is restored; 3 unchanged, 1 of other deletions still missing", command)
 		e.del("/app/routes/")
 	}
 
