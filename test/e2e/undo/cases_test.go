@@ -483,12 +483,12 @@ func (s *scene) upgradedRelease() {
 	s.Must(s.t, "", "helm", "rollback", "records", "1", "--namespace", s.namespace)
 }
 
-// The newest state of a snapshot counts if it has some of the selected objects.
+// The newest state of a snapshot counts if it has some of the selected objects. It is no success while the others are missing.
 func (s *scene) survivors() {
 	s.apply(settings, strings.Replace(settings, "settings", "a", 1), strings.Replace(settings, "settings", "b", 1))
 	s.k("delete configmaps a b")
 	s.save()
-	r := s.require(done, "configmaps", "after the deletion of 2 objects")
+	r := s.require(incomplete, "configmaps", "after the deletion of 2 objects")
 	s.require(done, "configmaps "+regexp.MustCompile(`--revision\s+\d+`).FindString(r.Stdout), "2 objects to restore")
 }
 

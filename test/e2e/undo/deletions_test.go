@@ -150,7 +150,7 @@ func (s *scene) overwritten() {
 
 	s.k("delete configmap/worker")
 	s.save()
-	first := s.require(done, "configmaps --force", named)
+	first := s.require(incomplete, "configmaps --force", named)
 	revision := regexp.MustCompile(`--revision (\d+)`).FindStringSubmatch(s.commandAfter(first, "after the deletion"))[1]
 	s.require(done, "configmaps --force --yes --revision "+revision, named, "+ configmaps/NS/worker", "1 object changed earlier")
 

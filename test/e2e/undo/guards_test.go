@@ -4,6 +4,7 @@ package undo
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -179,7 +180,9 @@ func (s *scene) sameRevision() {
 	s.check(diff("--live", "--as", "reader", "configmaps,secrets"), 1, "the comparison is incomplete")
 
 	original, content := s.source, s.flip("same-revision:1", "same-revision:2")
-	s.source = s.Write(s.t, "fork.db", string(content[:len(content)-32])) // without the SHA-256
+	database := content[:len(content)-sha256.Size]
+	sum := sha256.Sum256(database)
+	s.source = s.Write(s.t, "fork.db", string(database)+string(sum[:]))
 	for _, other := range []string{original, "--live", "--endpoints=" + s.Etcd.Members[0].ClientURL} {
 		s.check(diff(other, "-n", s.namespace), done, "~ configmaps/NS/web")
 	}
