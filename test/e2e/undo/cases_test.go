@@ -483,7 +483,7 @@ func (s *scene) upgradedRelease() {
 	s.Must(s.t, "", "helm", "rollback", "records", "1", "--namespace", s.namespace)
 }
 
-// The newest state of a snapshot counts if it has some of the selected objects. It is no success while the others are missing.
+// undo uses the newest state of a snapshot if that has some of the selected objects. It exits with 4 while selected objects are missing.
 func (s *scene) survivors() {
 	s.apply(settings, strings.Replace(settings, "settings", "a", 1), strings.Replace(settings, "settings", "b", 1))
 	s.k("delete configmaps a b")
