@@ -116,6 +116,7 @@ func readConfig(k *topology.Kubernetes, text string) error {
 	k.DataDirOmitted = kubeadm.OmitsDataDir([]byte(text))
 	k.External = config.Etcd.External.Endpoints
 	k.Version = config.KubernetesVersion
+	k.EtcdServers = kubeadm.EtcdServers([]byte(text))
 	return nil
 }
 

@@ -15,7 +15,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/symptom"
 )
 
-// staleURL is the kind of finding for a URL without an etcd, in the flags of an API server that reaches all members anyway.
+// staleURL is the kind of finding for a URL without an etcd, in the flags of an API server that reaches all members anyway, or
+// in kubeadm-config.
 const staleURL Kind = "stale-etcd-url"
 
 // backend is one etcd cluster of an API server: the URLs in --etcd-servers, or those for one resource in its overrides.

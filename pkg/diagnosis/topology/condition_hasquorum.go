@@ -181,9 +181,9 @@ func (c *ControlPlane) readyInKubernetes(n *Node) bool {
 // node that serves but was not asked need none.
 func (c *ControlPlane) isProblem(f Finding) bool {
 	switch f.Kind {
-	case Excluded, KubernetesPartly, patchesDiffer, dataOfOtherCA, staleURL:
+	case Excluded, KubernetesPartly, patchesDiffer, dataOfOtherCA:
 		return false
-	case DataDirDiffers:
+	case DataDirDiffers, staleURL:
 		return len(f.actions) > 0
 	case NodeNotAsked:
 		n := c.Node(f.Node)

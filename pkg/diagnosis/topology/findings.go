@@ -102,6 +102,7 @@ func (c *ControlPlane) find(input Input) {
 
 	c.findSplit()
 	c.findClients()
+	c.findConfiguredURLs()
 	c.findVersions()
 	c.findOther(input)
 	c.findOtherCA()

@@ -124,6 +124,8 @@ type Kubernetes struct {
 	Kubelets       map[string]string `json:"-"` // versions by the names of all nodes; nil if they are not known
 	UnreadyWorkers int               `json:"-"` // 0 if the kubelets are not known
 
+	EtcdServers []string `json:"-"` // for the API servers, in kubeadm's configuration; nil for kubeadm's default
+
 	Emptied bool `json:"-"` // it has no nodes and no configuration of kubeadm
 	Outside bool `json:"-"` // it has nodes, but no control-plane nodes and no configuration of kubeadm
 }

@@ -49,6 +49,20 @@ func SetServerFlags(text []byte, values map[string]string) ([]byte, error) {
 	return yaml.Marshal(config)
 }
 
+// EtcdServers returns the URLs that a ClusterConfiguration has for an API server's --etcd-servers. It returns nil for kubeadm's
+// default, and for an invalid text.
+func EtcdServers(text []byte) []string {
+	var config map[string]any
+	if err := yaml.Unmarshal(text, &config); err != nil || len(config) == 0 {
+		return nil
+	}
+	if flag := ConfiguredFlag(config, nodesetup.APIServerComponent, "etcd-servers"); flag != "" {
+		return strings.Split(flag, ",")
+	}
+	endpoints, _, _ := unstructured.NestedStringSlice(config, "etcd", "external", "endpoints")
+	return endpoints
+}
+
 // ServerNames returns the names and addresses in a ClusterConfiguration for which an API server's certificate has to be valid.
 func ServerNames(text []byte) ([]string, error) {
 	var config struct {

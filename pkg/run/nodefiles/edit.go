@@ -2,6 +2,7 @@ package nodefiles
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +12,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 )
+
+var errUnchanged = errors.New("needs no change")
 
 // editPod returns the change that gives the container of a component's static pod other settings. The kubelet restarts the pod.
 func (n Node) editPod(component string, file staticpod.File, edited *staticpod.Manifest, does string) (*Change, error) {
@@ -26,7 +29,7 @@ func (n Node) editPod(component string, file staticpod.File, edited *staticpod.M
 	change := &Change{Does: does + ", which restarts " + component, State: "in this state", Since: file.Changed, Restarts: true}
 	change.Lines = difference(settings(file.Manifest, *before), settings(edited, *after))
 	if len(change.Lines) == 0 {
-		return nil, refuse("%s needs no change", file.Path)
+		return nil, fmt.Errorf("%w: %s %w", ErrRefused, file.Path, errUnchanged)
 	}
 	change.Do = func(ctx context.Context, keep string) error {
 		if err := keepFiles(keep, file.Path); err != nil {
@@ -93,7 +96,7 @@ func (n Node) editUnit(ctx context.Context, component, unit, name, value string,
 	}
 	systemd := &service.Systemd{Name: unit, Root: n.Host.Root}
 	if len(files) == 0 && !systemd.NeedsReload(ctx) { // after an interruption, systemd would still use the old flag
-		return nil, refuse("the files of %s need no change", unit)
+		return nil, fmt.Errorf("%w: %s %w", ErrRefused, unit, errUnchanged)
 	}
 	paths := slices.Sorted(maps.Keys(files))
 

@@ -2,6 +2,7 @@ package nodefiles
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -34,8 +35,14 @@ func SetFlag(ctx context.Context, n Node, arg string) (*Change, error) {
 	} else {
 		change, err = n.setInPod(ctx, file, flag)
 	}
-	if err != nil || flag.Component == nodesetup.EtcdComponent {
+	if flag.Component == nodesetup.EtcdComponent {
 		return change, err
+	}
+	if errors.Is(err, errUnchanged) && n.isFromKubeadm() { // after an interruption, or a repair by hand
+		return n.setInConfig(flag), nil
+	}
+	if err != nil {
+		return nil, err
 	}
 
 	values := map[string]string{}
@@ -53,6 +60,24 @@ func SetFlag(ctx context.Context, n Node, arg string) (*Change, error) {
 		return n.publishFlags(ctx, keep, values)
 	}
 	return change, nil
+}
+
+// setInConfig returns the change that only gives kubeadm-config a flag, which the node's API server already has.
+func (n Node) setInConfig(flag decision.Flag) *Change {
+	edit := func(config []byte) ([]byte, error) {
+		return kubeadm.SetServerFlags(config, map[string]string{flag.Name: flag.Value})
+	}
+	change := &Change{Does: "set --" + flag.Name + " in kubeadm-config to " + flag.Value}
+	change.Do = func(ctx context.Context, keep string) error {
+		return n.askServer(ctx, func(c *apiserver.Client, ctx context.Context) error { return editKubeadmConfig(ctx, c, keep, edit) })
+	}
+	return change
+}
+
+// isFromKubeadm reports whether the node has admin.conf, without which kubeadm has not set it up.
+func (n Node) isFromKubeadm() bool {
+	access, err := n.access()
+	return err == nil && access.Check() == nil
 }
 
 // lacksOtherEtcd reports whether the API server can use no URL in its other flag for etcd, so that it cannot become ready yet.
@@ -110,15 +135,12 @@ func (n Node) setInPod(ctx context.Context, file staticpod.File, flag decision.F
 // publishFlags changes flags in kubeadm-config, from which an upgrade would write the old values again. It does not fail if
 // the API server stays unready, because the next diagnosis shows its cause.
 func (n Node) publishFlags(ctx context.Context, keep string, values map[string]string) error {
-	access, err := n.access()
-	if err != nil || access.Check() != nil { // without admin.conf, kubeadm has not set up the node
+	if !n.isFromKubeadm() {
 		return nil
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
-	defer cancel()
 	ready := false
-	err = access.AskReady(ctx, func(c *apiserver.Client, ctx context.Context) error {
+	err := n.askServer(ctx, func(c *apiserver.Client, ctx context.Context) error {
 		ready = true
 		return editKubeadmConfig(ctx, c, keep, func(config []byte) ([]byte, error) { return kubeadm.SetServerFlags(config, values) })
 	})

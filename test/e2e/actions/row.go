@@ -26,7 +26,7 @@ type Row struct {
 	Variant string // distinguishes the rows of one kind
 	On      Setup
 
-	// ByRecover is true if no single request carries out the action, so that the test runs recover on the node.
+	// ByRecover is true if the test runs recover on the node, for example because no single request carries out the action.
 	ByRecover bool
 	// OnlyPreview is true for a check, which recover never carries out.
 	OnlyPreview bool

@@ -46,7 +46,7 @@ func fileRows() []Row {
 				break_api_server 's|127.0.0.1:2379|127.0.0.1:2479|'`,
 			Works:    `is_unchanged $manifests/kube-apiserver.yaml; healthy; kubeadm_config | grep -F https://127.0.0.1:2379`,
 			Repair:   `restore_kubeadm_config`,
-			KillWhen: []string{`test -e /etc/kubernetes/.etcd-restore-kube-apiserver.yaml`},
+			KillWhen: []string{`test -e /etc/kubernetes/.etcd-restore-kube-apiserver.yaml`, `is_unchanged $manifests/kube-apiserver.yaml`},
 			Changes:  []string{kubelet, apiServer, kubeadmConfig, manifests + "kube-apiserver.yaml"},
 			Crashing: []string{apiServer},
 		},

@@ -28,6 +28,17 @@ func objectRows() []Row {
 			Changes:  []string{kubeadmConfig},
 		},
 		{
+			Kind:      decision.SetFlag,
+			Variant:   "in kubeadm-config",
+			ByRecover: true, // which has to notice what a killed action has left
+			Break: `save_kubeadm_config
+				edit_kubeadm_config 's|apiServer: {}|apiServer: {extraArgs: [{name: etcd-servers, value: "https://127.0.0.1:2479"}]}|'`,
+			Works:    `kubeadm_config | grep -F https://127.0.0.1:2379`,
+			Repair:   `restore_kubeadm_config`,
+			KillWhen: []string{`ls /var/lib/etcd-restore/kept-*/configmaps/kubeadm-config/*`},
+			Changes:  []string{kubeadmConfig, answers},
+		},
+		{
 			Kind:     decision.MarkControlPlane,
 			Arg:      decision.WithTaint,
 			Break:    `kubectl label node cp1 node-role.kubernetes.io/control-plane-`,
