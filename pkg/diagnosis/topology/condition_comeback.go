@@ -52,30 +52,6 @@ func (c *ControlPlane) comeBack() comeback {
 	return comeback{advice: a, possible: true}
 }
 
-// startRefusing returns the advice for a quorum whose members do not start because the data of another member differs.
-func (c *ControlPlane) startRefusing(stopped []*Node) (a advice, applies bool) {
-	quorum := c.Verdict.Quorum
-	refusing := reportingIn(c.keptIn(Stopped), inconsistent)
-	beside := c.votersIn(NoLeader, Hanging, NoAnswer)
-	kubeletOff := func(n *Node) bool { return n.Report.kubelet().IsAbsent() }
-	starting := slices.DeleteFunc(slices.Clone(stopped), kubeletOff)
-	off := only(slices.Concat(stopped, c.votersIn(Damaged)), kubeletOff)
-
-	switch {
-	case len(refusing) > 0 && len(beside) == 0 && len(off) > 0 && len(refusing)+len(starting) >= quorum:
-		a.Sayf("%s did not start because the data of another member differs, and may start now: leave %s off until the quorum is back", list(refusing), list(off))
-	case len(refusing) >= quorum && len(beside) > 0:
-		a.On(decision.StopEtcd, names(beside)...)
-		a.Sayf("the data of %s differs from the data of %s, and they do not start while it runs: stop that one first, and the quorum comes back", list(refusing), list(beside))
-	default:
-		return a, false
-	}
-
-	a.On(decision.RestartKubelet, names(refusing)...) // the kubelet would try again only after five minutes
-	a.Then(decision.Status)
-	return a, true
-}
-
 // startQuorum returns the way back if the stopped members complete a quorum.
 func (c *ControlPlane) startQuorum(stopped []*Node) comeback {
 	a := c.askForPeers()

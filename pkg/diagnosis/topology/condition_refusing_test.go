@@ -1,0 +1,42 @@
+package topology_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
+)
+
+// TestEarlierRefusal checks that a member's objection does not count against one that has started later. Otherwise, recover
+// starts the member that it has just stopped, and then stops the one with the right data.
+func TestEarlierRefusal(t *testing.T) {
+	t.Parallel()
+	const (
+		secondOff     = "no API, cp1 hangs, cp2 stopped, cp2 no kubelet, cp3 refuses"
+		secondRefuses = "no API, cp1 hangs, cp2 cp3 refuses"
+	)
+	for name, tc := range map[string]struct {
+		situation      string
+		ended, kubelet time.Duration // how long ago on cp3; etcd on cp1 has run for a minute
+		want           decision.Action
+	}{
+		"cp3 is about to start": {secondOff, 2 * time.Minute, time.Minute, decision.Action{Kind: decision.Status}},
+		"cp3 is backing off":    {secondOff, 2 * time.Minute, time.Hour, decision.Action{Kind: decision.RestartKubelet, Node: "cp3"}},
+		"cp3 objects to cp1":    {secondOff, time.Second, time.Hour, decision.Action{Kind: decision.StartKubelet, Node: "cp2"}},
+		"only cp2 has met cp1":  {secondRefuses, 2 * time.Minute, time.Hour, decision.Action{Kind: decision.RestartKubelet, Node: "cp3"}},
+		"both object to cp1":    {secondRefuses, time.Second, time.Hour, decision.Action{Kind: decision.StopEtcd, Node: "cp1"}},
+	} {
+		input := topologytest.Situation(t, 3, tc.situation)
+		first, third := input.Answers[0].Report, input.Answers[2].Report
+		first.Manifests.Components[0].Container.Started = new(first.Time.Add(-time.Minute))
+		third.Manifests.Components[0].Container.Finished = new(third.Time.Add(-tc.ended))
+		third.Kubelet.Started = new(third.Time.Add(-tc.kubelet))
+
+		d := newPlane(t, input, topology.Choice{}).Decision()
+		if len(d.Actions) == 0 || d.Actions[0] != tc.want {
+			t.Errorf("%s: got %+v, want first %+v", name, d, tc.want)
+		}
+	}
+}
