@@ -264,7 +264,7 @@ func (c *RunProgress) announceHalt(s nodeapi.RunStatus) {
 	}
 	c.halting = true
 	if c.mode == output.ProgressPlain || c.mode == output.ProgressBar {
-		c.say("The cluster is down, so its control plane stops during this phase.")
+		c.say("The cluster is down, so its programs stop during this phase.")
 	}
 }
 
