@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"io"
 	"strings"
 	"testing"
 	"time"
@@ -56,8 +55,9 @@ func TestTallySettles(t *testing.T) {
 func TestHugeValue(t *testing.T) {
 	t.Parallel()
 	revision := binary.AppendUvarint([]byte{0, 1}, (valueLimit+1)<<1)
-	r := revisionReader{in: bufio.NewReader(bytes.NewReader(revision))}
-	if _, err := r.next(); err == nil || errors.Is(err, io.EOF) {
-		t.Error(err)
+	const value = "the beginning of the value"
+	r := revisionReader{in: bufio.NewReader(bytes.NewReader(append(revision, value...)))}
+	if _, err := r.next(); err == nil || r.in.Buffered() != len(value) {
+		t.Errorf("%v, with %d bytes left", err, r.in.Buffered())
 	}
 }

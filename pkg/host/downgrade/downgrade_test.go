@@ -225,6 +225,23 @@ func TestRefused(t *testing.T) {
 	}
 }
 
+// kubeadm's configuration does not have the version of etcd, so an old kubeadm only helps with the other components.
+func TestHintForMissingManifest(t *testing.T) {
+	newer, old := written(t, ""), written(t, "v1.36-plain")
+	t.Setenv("PATH", "")
+	for component, suggestsKubeadm := range map[string]bool{nodesetup.EtcdComponent: false, nodesetup.APIServerComponent: true} {
+		unreadable := func(p *corev1.Pod) {
+			if p.Spec.Containers[0].Name == component {
+				p.Annotations = nil
+			}
+		}
+		_, err := old.past(t, old.mirrors(t, "cp1", unreadable)...).Manifests(t.Context(), newer.node(t))
+		if !errors.Is(err, ErrRefused) || strings.Contains(hint.Of(err), "install kubeadm") != suggestsKubeadm {
+			t.Errorf("%s: %v; hint: %s", component, err, hint.Of(err))
+		}
+	}
+}
+
 // Clusters that differ from kubeadm's defaults find their manifests, too.
 func TestOtherClusters(t *testing.T) {
 	t.Parallel()

@@ -200,3 +200,21 @@ func TestSnapshotElsewhere(t *testing.T) {
 		"too much": {change: elsewhere(1 << 60), want: []finding{{preflight.Error, "--quota-backend-bytes"}}, also: []string{"SnapshotIntegrity", "SnapshotOrigin", "Encryption", "FreeSpace"}},
 	})
 }
+
+// TestSkippedForAbsentSnapshot checks that no check calls a snapshot unreadable which has only not arrived yet.
+func TestSkippedForAbsentSnapshot(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "kubeadm-1.37.yaml")
+	w.request.Snapshot.Elsewhere, w.request.Snapshot.Size = true, 1000
+	results, _ := w.results(t)
+
+	skipped := map[string]string{}
+	for _, r := range results {
+		if r.Severity == preflight.Skipped {
+			skipped[r.Check] = r.What
+		}
+	}
+	if want := skipped["SnapshotIntegrity"]; want == "" || skipped["SnapshotOrigin"] != want {
+		t.Errorf("the reasons differ: %q", skipped)
+	}
+}
