@@ -127,7 +127,7 @@ func walkOneNode(t *testing.T) {
 	step(t, "prune", func(t *testing.T) {
 		w.runNightly(t)
 		w.calmly(t, snapshotx+" archive copy "+nightly+" backup")
-		w.calmly(t, snapshotx+" archive prune backup --keep 1d --yes")
+		w.calmly(t, snapshotx+" archive prune backup --keep 14d --yes")
 		w.plugin(t, "prune"+w.ssh)
 		w.plugin(t, "prune --yes"+w.ssh)
 	})

@@ -71,7 +71,7 @@ func TestSuggestions(t *testing.T) {
 		},
 		{"nothing to roll back", "", "kubectl etcd-restore restore snap.db --yes" + ssh + " >run.log 2>&1; kubectl etcd-restore rollback" + ssh, []string{"kubectl etcd-restore rollback"}, check},
 		{"a plan is too old", "", "kubectl etcd-restore plan old.json" + ssh, []string{"kubectl etcd-restore plan"}, check},
-		{"its kubelet has ended", "systemctl stop kubelet", check, []string{"ssh -F"}, ""},
+		{"its kubelet has ended", "systemctl stop kubelet", check, []string{"kubectl etcd-restore recover"}, ""},
 		{"a helper pod is left", "", "kubectl -n kube-system run etcd-restore-0 --restart=Never --image-pull-policy=Never --image=" + r.node.Image(t, "kube-proxy") +
 			" --labels=" + apiserver.Helpers + " --command -- false; kubectl -n kube-system wait --for=jsonpath={.status.phase}=Failed --timeout=1m pod/etcd-restore-0; " + check, []string{"kubectl -n kube-system delete"}, check},
 		{"its namespace is restricted", "kubectl --kubeconfig /etc/kubernetes/admin.conf label namespace kube-system pod-security.kubernetes.io/enforce=baseline", save, []string{"kubectl label"}, ""},
