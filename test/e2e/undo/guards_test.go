@@ -204,4 +204,6 @@ func (s *scene) hiddenDeletion() {
 	s.k("delete apps.NS.test/shop --wait=false")
 	s.require(incomplete, "deployment/operator --yes --as developer", "apps.NS.test, which you may not list")
 	s.equal("get deployments -o name", "")
+
+	s.k(`patch apps.NS.test/shop --type=merge -p {"metadata":{"finalizers":null}}`) // sameRevision waits for all deletions
 }
