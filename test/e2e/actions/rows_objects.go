@@ -31,12 +31,13 @@ func objectRows() []Row {
 			Kind:      decision.SetFlag,
 			Variant:   "in kubeadm-config",
 			ByRecover: true, // which has to notice what a killed action has left
-			Break: `save_kubeadm_config
+			Break: `install -D -m 600 /etc/kubernetes/admin.conf /root/.kube/config
+				save_kubeadm_config
 				edit_kubeadm_config 's|apiServer: {}|apiServer: {extraArgs: [{name: etcd-servers, value: "https://127.0.0.1:2479"}]}|'`,
 			Works:    `kubeadm_config | grep -F https://127.0.0.1:2379`,
-			Repair:   `restore_kubeadm_config`,
+			Repair:   `restore_kubeadm_config; rm -r /root/.kube`,
 			KillWhen: []string{`ls /var/lib/etcd-restore/kept-*/configmaps/kubeadm-config/*`},
-			Changes:  []string{kubeadmConfig, answers},
+			Changes:  []string{kubeadmConfig, answers, "/root/.config"},
 		},
 		{
 			Kind:     decision.MarkControlPlane,
