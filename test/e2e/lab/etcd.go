@@ -118,7 +118,7 @@ func (n *Node) Image(t etcdtest.T, name string) string {
 
 // StopControlPlane stops etcd and the other components of the control plane, as far as they run on the node.
 // It moves the manifests out of the kubelet's directory and kills the programs. If only the kubelet stopped
-// them, the API server would take half a minute.
+// them, the API server would take half a minute. Until the kubelet has stopped their pods, it may start them again.
 func (n *Node) StopControlPlane(t etcdtest.T) {
 	t.Helper()
 	if services := n.services(); services != nil {
@@ -128,7 +128,13 @@ func (n *Node) StopControlPlane(t etcdtest.T) {
 		return
 	}
 	n.Shell(t, `mkdir -p "$1" && mv `+ManifestDir+`/*.yaml "$1"/
-		for i in {1..600}; do pkill -KILL -x 'etcd|kube-apiserver|kube-controller|kube-scheduler' || exit 0; sleep 0.1; done; exit 1`, away)
+		has_pods() { pgrep -x kubelet && crictl pods --quiet --state ready --label tier=control-plane | grep .; }
+		for i in {1..600}; do
+			has_pods && waiting=1 || waiting=
+			pkill -KILL -x 'etcd|kube-apiserver|kube-controller|kube-scheduler' || [[ $waiting ]] || exit 0
+			sleep 0.1
+		done
+		exit 1`, away)
 	n.WaitGone(t, 2*time.Minute, "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
 }
 
