@@ -12,13 +12,13 @@ func TestEachActionHasRow(t *testing.T) {
 	t.Parallel()
 	rows := actions.Table()
 	for kind := range table() {
-		if !slices.ContainsFunc(rows, func(r actions.Row) bool { return r.Kind == kind }) {
+		if !slices.ContainsFunc(rows, func(r actions.Row) bool { return r.Kind == kind && !r.ByRecover }) {
 			t.Errorf("the action %q has no row in test/e2e/actions", kind)
 		}
 	}
 	for _, r := range rows {
 		isComplete := r.Works != "" && len(r.KillWhen) > 0
-		if Knows(r.Kind) == r.ByRecover || r.Kind != Preflight && (r.OnlyPreview || !isComplete) {
+		if !Knows(r.Kind) && !r.ByRecover || r.Kind != Preflight && (r.OnlyPreview || !isComplete) {
 			t.Errorf("the row %q needs an action, Works and KillWhen", r.Name())
 		}
 	}

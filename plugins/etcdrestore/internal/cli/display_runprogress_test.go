@@ -138,7 +138,7 @@ func TestStopsDuringUpload(t *testing.T) {
 	}
 
 	c.Close()
-	if strings.Count(out.String(), "its control plane stops") != 1 {
+	if strings.Count(out.String(), "The cluster is down") != 1 {
 		t.Errorf("the stop is not announced once:\n%s", &out)
 	}
 }
