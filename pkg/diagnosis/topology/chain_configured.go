@@ -24,7 +24,7 @@ func (c *ControlPlane) findConfiguredURLs() {
 	flag := decision.Flag{Component: nodesetup.APIServerComponent, Name: used.flag(), Value: strings.Join(used.urls(), ",")}
 	c.add(Finding{
 		Kind:    staleURL,
-		Message: "kubeadm upgrade would set --etcd-servers to " + notation.List(k.EtcdServers) + " from kubeadm-config, but no member listens there",
+		Message: "the next kubeadm upgrade would set --etcd-servers to " + notation.List(k.EtcdServers) + " from kubeadm-config, but no member listens there",
 		actions: []decision.Action{{Kind: decision.SetFlag, Node: c.apiServers()[0].Name, Arg: flag.Arg()}},
 	})
 }
