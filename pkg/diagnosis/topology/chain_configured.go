@@ -9,8 +9,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 )
 
-// findConfiguredURLs adds a finding if the API servers work, but the next kubeadm upgrade would give them only wrong URLs for
-// etcd. That is the state after a repair by hand, or an interrupted one.
+// findConfiguredURLs adds a finding if the API servers work, but kubeadm-config has only wrong URLs for etcd. An upgrade uses
+// them, unless it gets a patch. A repair by hand leaves this state, and so does an interrupted repair.
 func (c *ControlPlane) findConfiguredURLs() {
 	k := c.Kubernetes
 	used := c.commonBackend()
@@ -24,7 +24,7 @@ func (c *ControlPlane) findConfiguredURLs() {
 	flag := decision.Flag{Component: nodesetup.APIServerComponent, Name: used.flag(), Value: strings.Join(used.urls(), ",")}
 	c.add(Finding{
 		Kind:    staleURL,
-		Message: "the next kubeadm upgrade would set --etcd-servers to " + notation.List(k.EtcdServers) + " from kubeadm-config, but no member listens there",
+		Message: "for the next upgrade, kubeadm-config has --etcd-servers " + notation.List(k.EtcdServers) + ", but no member listens there",
 		actions: []decision.Action{{Kind: decision.SetFlag, Node: c.apiServers()[0].Name, Arg: flag.Arg()}},
 	})
 }

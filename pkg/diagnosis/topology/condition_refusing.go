@@ -30,8 +30,8 @@ func (c *ControlPlane) startRefusing(stopped []*Node) (a advice, applies bool) {
 	return a, false
 }
 
-// retryRefusing returns the advice to start members again whose objection was to a member that no longer runs. One of those in
-// off may be that member.
+// retryRefusing returns the advice to start members again. They ended because another member had different data, and that
+// member no longer runs. It may be one of the nodes in off.
 func retryRefusing(untried, off []*Node) (a advice) {
 	text := list(untried) + " did not start because the data of another member differs, and may start now"
 	if len(off) > 0 {
@@ -49,8 +49,8 @@ func retryRefusing(untried, off []*Node) (a advice) {
 	return a
 }
 
-// mayHaveMet reports whether the last start of the node's etcd may have ended after that of a running member had begun. It
-// compares ages, because the clocks of the nodes may differ.
+// mayHaveMet reports whether the other member was already running when this node's etcd ended. It returns true if a time is
+// unknown. It compares ages, because the clocks of the nodes may differ.
 func (n *Node) mayHaveMet(running *Node) bool {
 	if running.Report == nil {
 		return true

@@ -9,8 +9,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
-// TestEarlierRefusal checks that a member's objection does not count against one that has started later. Otherwise, recover
-// starts the member that it has just stopped, and then stops the one with the right data.
+// TestEarlierRefusal checks that an old error about different data does not blame a member that started after it. Otherwise,
+// recover starts the member that it has just stopped, and then stops a member with the right data.
 func TestEarlierRefusal(t *testing.T) {
 	t.Parallel()
 	const (

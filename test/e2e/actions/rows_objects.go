@@ -30,7 +30,7 @@ func objectRows() []Row {
 		{
 			Kind:      decision.SetFlag,
 			Variant:   "in kubeadm-config",
-			ByRecover: true, // which has to notice what a killed action has left
+			ByRecover: true, // so that the test also covers the diagnosis
 			Break: `install -D -m 600 /etc/kubernetes/admin.conf /root/.kube/config
 				save_kubeadm_config
 				edit_kubeadm_config 's|apiServer: {}|apiServer: {extraArgs: [{name: etcd-servers, value: "https://127.0.0.1:2479"}]}|'`,
