@@ -3,6 +3,7 @@
 package limits
 
 import (
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -43,7 +44,11 @@ func (r refusal) reason() string { return "larger than the limit of " + r.limit.
 func endless(t *testing.T, status int) string {
 	t.Helper()
 	spaces := []byte(strings.Repeat(" ", 1<<20))
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// AWS's module closes the connection if the answer arrives before it has sent the whole request.
+		if _, err := io.Copy(io.Discard, r.Body); err != nil {
+			return
+		}
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("x-ms-request-id", "1")
 		w.WriteHeader(status)

@@ -48,3 +48,6 @@ func (e finalError) Unwrap() error { return e.error }
 
 // NonRetriable stops the retries of Azure's module.
 func (finalError) NonRetriable() {}
+
+// RetryableError stops the retries of AWS's module.
+func (finalError) RetryableError() bool { return false }
