@@ -7,12 +7,15 @@ roots=(/etc /root /tmp /var/lib)
 ! is_kubeadm || roots+=(/opt /var/backups /lib/systemd/system)
 volatile='/etc/systemd/lab|/var/lib/(containerd|cni|systemd)|.*/member/(wal/.*\.tmp|snap/.*\.snap)'
 volatile+='|/var/lib/kubelet/(pods|plugins.*|device-plugins|pod-resources|checkpoints|image_manager|.*_state)'
+volatile+='|/tmp/kubelet-detect-safe-umount[0-9]*' # a kubelet that ends during its start leaves it behind
 files() { find "${roots[@]}" -ignore_readdir_race -regextype posix-extended -regex "$volatile" -prune -o "$@"; }
 
 open=$(for pid in $(pgrep -x etcd); do find "/proc/$pid/fd" -lname '/*' -printf '%l\n'; done)
-files -printf 'mode %p\t%M %U:%G\n' ! -type f -printf '%p\t%y %l\n'
-files -type f -print | grep -xF "$open" | sed 's/$/\topen/'
-files -type f -print | grep -vxF "$open" | xargs -d '\n' cksum | sed -E 's/^([0-9]+ [0-9]+) (.*)/\2\tchecksum \1/'
+listing=$(
+	files -printf 'mode %p\t%M %U:%G\n' ! -type f -printf '%p\t%y %l\n'
+	files -type f -print | grep -xF "$open" | sed 's/$/\topen/'
+	files -type f -print | grep -vxF "$open" | xargs -d '\n' cksum | sed -E 's/^([0-9]+ [0-9]+) (.*)/\2\tchecksum \1/'
+)
 
 printf 'host name\t%s\n' "$(hostname)"
 
@@ -34,3 +37,6 @@ if [[ $open ]] && list=$(etcdctl member list); then
 	done
 	printf 'etcd role of the Node\t%s\n' "$(etcdctl get /registry/minions/cp1 | grep -ao 'node-role.kubernetes.io/[a-z-]*' | wc -l)"
 fi
+
+# A file that has vanished in the meantime was a temporary file of another program.
+awk -F '\t' 'NR == FNR { exists[$0]; exists["mode " $0]; next } $1 in exists' <(files -print) - <<<"$listing"
