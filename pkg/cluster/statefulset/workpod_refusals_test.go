@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -17,13 +16,12 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	clienttest "k8s.io/client-go/testing"
-	"k8s.io/klog/v2"
-	"k8s.io/streaming/pkg/httpstream/wsstream"
 
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/link/pod"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/settest"
 )
 
 // No work pod is created if it could not start, because it would hold the claim.
@@ -93,7 +91,12 @@ func exiting(t *testing.T, code int) *WorkPod {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "/exec") {
-			answerExec(w, r, code)
+			settest.ServeExec(w, r, func(stdin io.Reader, _, _ io.Writer) int {
+				if r.FormValue("stdin") == "true" {
+					bufio.NewScanner(stdin).Scan()
+				}
+				return code
+			})
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
@@ -107,28 +110,6 @@ func exiting(t *testing.T, code int) *WorkPod {
 	s.kube, err = kubernetes.NewForConfig(s.config)
 	kit.Must(t, err)
 	return &WorkPod{set: s, pod: "etcd-0", name: "work"}
-}
-
-// answerExec answers a request to exec with an exit code, after the first line of its input.
-func answerExec(w http.ResponseWriter, r *http.Request, code int) {
-	const stdin, result = 0, 3
-	const in, out = wsstream.ReadChannel, wsstream.WriteChannel
-	conn := wsstream.NewConn(map[string]wsstream.ChannelProtocolConfig{
-		"v5.channel.k8s.io": {Binary: true, Channels: []wsstream.ChannelType{in, out, out, out}},
-	})
-	_, streams, err := conn.Open(w, r.WithContext(klog.NewContext(r.Context(), klog.Logger{}))) // it would log each close
-	if err != nil {
-		return
-	}
-	defer func() { _ = conn.Close() }()
-	if r.FormValue("stdin") == "true" {
-		bufio.NewScanner(streams[stdin]).Scan()
-	}
-	if code == 0 {
-		fmt.Fprint(streams[result], `{"status":"Success"}`)
-		return
-	}
-	fmt.Fprintf(streams[result], `{"status":"Failure","reason":"NonZeroExitCode","details":{"causes":[{"reason":"ExitCode","message":"%d"}]}}`, code)
 }
 
 // Each exit code except 0 is an error. A killed command counts as a lost connection, so that its caller repeats it.

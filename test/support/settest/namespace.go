@@ -23,8 +23,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes/scheme"
-	"k8s.io/klog/v2"
-	"k8s.io/streaming/pkg/httpstream/wsstream"
 
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
@@ -112,8 +110,9 @@ func (n *Namespace) member(pod string) *etcdtest.Member {
 
 func (n *Namespace) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if pod, is := strings.CutSuffix(r.URL.Path, "/exec"); is {
-		cmd, state := n.agent(path.Base(pod))
-		stream(w, r, cmd, state)
+		ServeExec(w, r, func(stdin io.Reader, stdout, stderr io.Writer) int {
+			return n.runAgent(path.Base(pod), stdin, stdout, stderr)
+		})
 		return
 	}
 	n.Lock()
@@ -231,34 +230,25 @@ func (n *Namespace) agent(workPod string) (cmd *exec.Cmd, state string) {
 	return cmd, filepath.Join(n.Dir, pod, "state")
 }
 
-// stream runs a process with the streams of a request to exec.
-func stream(w http.ResponseWriter, r *http.Request, cmd *exec.Cmd, state string) {
-	const stdin, stdout, stderr, result = 0, 1, 2, 3
-	const in, out = wsstream.ReadChannel, wsstream.WriteChannel
-	conn := wsstream.NewConn(map[string]wsstream.ChannelProtocolConfig{
-		"v5.channel.k8s.io": {Binary: true, Channels: []wsstream.ChannelType{in, out, out, out}},
-	})
-	_, streams, err := conn.Open(w, r.WithContext(klog.NewContext(r.Context(), klog.Logger{}))) // it would log each close
-	if err != nil {
-		return
-	}
-	defer func() { _ = conn.Close() }()
+// runAgent runs the process for a command in a work pod, and returns its exit code.
+func (n *Namespace) runAgent(workPod string, stdin io.Reader, stdout, stderr io.Writer) int {
+	cmd, state := n.agent(workPod)
 	input, err := cmd.StdinPipe()
 	if err != nil {
-		return
+		n.t.Error(err)
+		return 1
 	}
 	go func() {
-		rest := bufio.NewReader(streams[stdin])
+		rest := bufio.NewReader(stdin)
 		request, _ := rest.ReadString('\n') // the agent reports an incomplete one
 		request = strings.Replace(request, `"node",`, fmt.Sprintf(`"node","--state-dir",%q,`, state), 1)
 		_, _ = io.Copy(input, io.MultiReader(strings.NewReader(request), rest)) // the process may end first
 		input.Close()
 	}()
-	cmd.Stdout, cmd.Stderr = streams[stdout], streams[stderr]
+
+	cmd.Stdout, cmd.Stderr = stdout, stderr
 	if cmd.Run() == nil {
-		fmt.Fprint(streams[result], `{"status":"Success"}`)
-		return
+		return 0
 	}
-	fmt.Fprintf(streams[result], `{"status":"Failure","reason":"NonZeroExitCode",
-		"details":{"causes":[{"reason":"ExitCode","message":"%d"}]}}`, cmd.ProcessState.ExitCode())
+	return cmd.ProcessState.ExitCode()
 }
