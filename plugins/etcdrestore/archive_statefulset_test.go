@@ -2,7 +2,7 @@ package etcdrestore_test
 
 import (
 	"encoding/json"
-	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"k8s.io/streaming/pkg/httpstream/wsstream"
 	"sigs.k8s.io/yaml"
 
 	"github.com/etcd-restore/etcd-restore/pkg/archive"
@@ -20,6 +19,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/bucket"
 	"github.com/etcd-restore/etcd-restore/test/support/archivetest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/settest"
 )
 
 const (
@@ -79,14 +79,10 @@ func (n *namespace) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case strings.HasSuffix(path, "/pods"):
 		_ = json.NewEncoder(w).Encode(map[string]any{"kind": "PodList", "apiVersion": "v1", "items": items})
 	case strings.HasSuffix(path, "/exec"):
-		const stdout, result = 1, 3
-		channels := []wsstream.ChannelType{wsstream.IgnoreChannel, wsstream.WriteChannel, wsstream.WriteChannel, wsstream.WriteChannel}
-		conn := wsstream.NewConn(map[string]wsstream.ChannelProtocolConfig{"v5.channel.k8s.io": {Binary: true, Channels: channels}})
-		if _, streams, err := conn.Open(w, r); err == nil {
-			_ = json.NewEncoder(streams[stdout]).Encode(n.answer.Load())
-			fmt.Fprint(streams[result], `{"status":"Success"}`)
-			_ = conn.Close()
-		}
+		settest.ServeExec(w, r, func(_ io.Reader, stdout, _ io.Writer) int {
+			_ = json.NewEncoder(stdout).Encode(n.answer.Load()) // the client reports a failure
+			return 0
+		})
 	default:
 		n.pods.ServeHTTP(w, r)
 	}
