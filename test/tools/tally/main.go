@@ -31,7 +31,7 @@ func main() {
 func run(args []string, out, errOut io.Writer) int {
 	flags := flag.NewFlagSet("tally", flag.ContinueOnError)
 	flags.SetOutput(errOut)
-	strict := flags.Bool("strict", false, "fail if a test is skipped")
+	strict := flags.Bool("strict", false, "fail if a test is skipped, or if none has run")
 	if flags.Parse(args) != nil || flags.Arg(1) != "test" {
 		fmt.Fprintln(errOut, "usage: tally [-strict] go test ARGS...")
 		return badUsage
@@ -46,6 +46,12 @@ func run(args []string, out, errOut io.Writer) int {
 		for _, s := range r.skipped {
 			fmt.Fprintf(out, "FAIL\t%s: %s was skipped: %s\n", s.pkg, s.test, s.reason)
 			code = max(code, failed)
+		}
+	}
+	if code == 0 && r.passed+len(r.skipped) == 0 {
+		fmt.Fprintln(out, "\nNo test has run. Check the packages and -run, and that the tier has the build tag of the tests.")
+		if *strict {
+			code = failed
 		}
 	}
 	printSkips(out, r.skipped, os.Geteuid() == 0)

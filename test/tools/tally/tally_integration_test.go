@@ -32,6 +32,8 @@ func TestTally(t *testing.T) {
 			"no newline\n--- FAIL: TestFail", "first\n        second\n", "panic: broken", "undefined: missing", "FAIL\tm/a", "passed, 2 failed, 0 skipped.\n",
 		}},
 		"go test -run Hang -timeout 1s ./a": {1, []string{"test timed out", "FAIL\tm/a", "0 passed, 0 failed, 0 skipped. But the run has FAILED"}},
+		"go test -run Missing ./a":          {0, []string{"No test has run"}},
+		"-strict go test -run Missing ./a":  {1, []string{"No test has run"}},
 		"go test -count=x ./a":              {2, []string{"invalid value"}},
 		"go vet":                            {2, []string{"usage: "}},
 	} {
