@@ -1,4 +1,4 @@
-# Runs all tests once a week, with all their cases and a new seed. A job may take at most six hours, so the tests
+# Runs all tests once a week, with more cases than CI and a new seed. A job may take at most six hours, so the tests
 # are divided by the first letter of their names.
 name: weekly
 on:

@@ -32,7 +32,7 @@ func Golden(t testing.TB, path, got string) {
 	want, err := os.ReadFile(path)
 	Must(t, err)
 	if diff := cmp.Diff(string(want), got); diff != "" {
-		t.Errorf("%s, -want +got\n%s", path, diff)
+		t.Errorf("%s, -want +got; UPDATE_GOLDEN=1 rewrites the file\n%s", path, diff)
 	}
 }
 
