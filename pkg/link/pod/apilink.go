@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gorilla/websocket"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 
@@ -51,6 +52,9 @@ func (l *APILink) Bridged(config *rest.Config) *rest.Config {
 func IsDrop(err error) bool {
 	if op, is := errors.AsType[*net.OpError](err); is {
 		return op.Op != "remote error" // an alert of TLS is an answer
+	}
+	if closed, is := errors.AsType[*websocket.CloseError](err); is { // the stream of a command in a pod
+		return closed.Code == websocket.CloseAbnormalClosure
 	}
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, new(dropped))
 }
