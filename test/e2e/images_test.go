@@ -53,7 +53,7 @@ func buildTagged(t *testing.T) string {
 	build := exec.CommandContext(t.Context(), "sh", "-euc", `
 		cd ../..
 		export CGO_ENABLED=0 GOFLAGS="$(cat test/goflags)" GIT_CONFIG_GLOBAL=/dev/null
-		cp -R go.mod go.sum cmd internal pkg plugins "$0"
+		git ls-files -z | xargs -0 cp --parents --no-dereference -t "$0"
 		cd "$0"
 		git init --quiet
 		git add .
