@@ -4,12 +4,14 @@ package e2e
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
 
 // etcdHosts is a control plane whose etcd runs on its own hosts. A workstation restores it over ssh.
@@ -125,7 +127,11 @@ func (e *etcdHosts) testPackageUnit(t *testing.T) {
 	host.Shell(t, `printf '[Service]\nEnvironment=ETCD_DATA_DIR=/var/lib/etcd/default\nExecStart=%s\n' "$(command -v etcd)" >`+unit)
 	host.Must(t, "systemctl", "daemon-reload")
 
-	if text := host.Run(t, node("status", "-o", "json")...).Stdout; !strings.Contains(text, "other etcd data in "+e.DataDir()+",") {
+	type directory struct{ Path, Doubt string }
+	var status struct{ Data struct{ Ignored []directory } }
+	text := host.Run(t, node("status", "-o", "json")...).Stdout
+	kit.Must(t, json.Unmarshal([]byte(text), &status))
+	if !slices.Contains(status.Data.Ignored, directory{e.DataDir(), "unproven"}) {
 		t.Errorf("node status: %s", text)
 	}
 	refusal := e.cluster(t, e.hosts, "save", "other.db").Stderr

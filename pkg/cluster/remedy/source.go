@@ -165,7 +165,8 @@ func NoSource(f *fleet.Fleet, plane *topology.ControlPlane, passed ...string) er
 	if f.Set == nil {
 		advice = "if there are other members, add their hosts with --ssh; otherwise " + advice
 	}
-	if dir := unprovenDirectory(plane); dir != "" {
+	if on, found := plane.UnprovenData(); found.Revision > emptyRevision {
+		dir := directoryData(on, found).name
 		advice += "; if you know that " + dir + " has this cluster's data, make that snapshot from it: " +
 			hint.Plugin("save", "SNAPSHOT").Flag("tail", "include").Flag("node", dir).For(f)
 	}
@@ -179,24 +180,6 @@ func NoSource(f *fleet.Fleet, plane *topology.ControlPlane, passed ...string) er
 		text += " " + sentence + "."
 	}
 	return hint.New(fmt.Errorf("%w: %s", ErrManual, strings.TrimSuffix(text, ".")), "%s", advice)
-}
-
-// unprovenDirectory returns NODE:PATH of the data with the highest revision that only the user can choose, or "".
-func unprovenDirectory(plane *topology.ControlPlane) (name string) {
-	highest := int64(emptyRevision)
-	for _, n := range plane.Nodes {
-		if n.Report == nil {
-			continue
-		}
-		for _, f := range n.Report.Data.Ignored {
-			mayBeOwn := f.Doubt == datacopy.Unproven || f.Doubt == datacopy.OnlyDatabase
-			if mayBeOwn && f.Revision > highest {
-				name = directoryData(n.Name, f).name
-				highest = f.Revision
-			}
-		}
-	}
-	return name
 }
 
 // RisksOf returns the risks of a restore from a source.

@@ -195,6 +195,7 @@ func (c chooser) voters(states ...topology.State) (all []*topology.Node) {
 func (c chooser) withoutQuorum() (*Plan, error) {
 	s := c.plane.Salvage()
 	v := c.plane.Verdict
+	unprovenOn, unproven := c.plane.UnprovenData()
 	switch {
 	case s == nil && (fleet.Managed(c.plane) || v.State == topology.StateUnknown):
 		return nil, hint.New(fmt.Errorf("%w: %s", ErrNoSource, strings.TrimSuffix(v.Message, ".")), "check the status: %s", c.status)
@@ -206,6 +207,10 @@ func (c chooser) withoutQuorum() (*Plan, error) {
 		dir := notation.NodePath{Node: v.OlderOn, File: v.Older.Path}
 		err := fmt.Errorf("%w, but there is other etcd data in %s, at revision %d", ErrNoSource, dir, v.Older.Revision)
 		return nil, hint.New(err, "save that data: --tail include --node %s", hint.Path(dir.String()))
+	case s == nil && unproven.Doubt == datacopy.Unproven:
+		dir := notation.NodePath{Node: unprovenOn, File: unproven.Path}
+		err := fmt.Errorf("%w; there is other etcd data in %s, at revision %d, but %s", ErrNoSource, dir, unproven.Revision, unproven.Doubt.Words())
+		return nil, hint.New(err, "if it does, save that data: --tail include --node %s", hint.Path(dir.String()))
 	case s == nil:
 		return nil, hint.New(ErrNoSource, "check the status: %s", c.status)
 	case s.Running:

@@ -1,8 +1,11 @@
 package save
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
@@ -23,5 +26,17 @@ func TestCorruptMemberIsNotChosen(t *testing.T) {
 		if plan.Node.Name != tc.want {
 			t.Errorf("%s: chose %s, want %s", tc.situation, plan.Node.Name, tc.want)
 		}
+	}
+}
+
+// Data that may be the cluster's is not saved by default, and the hint has the flag that selects it.
+func TestUnprovenDataIsOffered(t *testing.T) {
+	t.Parallel()
+	plane, err := topology.New(topologytest.Situation(t, 1, "cp1 empty, cp1 with foreign data next to it"), topology.Choice{})
+	kit.Must(t, err)
+
+	_, err = chooser{plane: plane}.choose()
+	if !errors.Is(err, ErrNoSource) || !strings.HasSuffix(hint.Of(err), "--node cp1:/var/lib/etcd/default") {
+		t.Errorf("got %v, with the hint %q", err, hint.Of(err))
 	}
 }

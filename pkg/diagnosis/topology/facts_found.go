@@ -31,6 +31,23 @@ func (f Found) needsRepair() bool {
 	return f.Revision == 0 && (f.Doubt == "" || f.Doubt == datacopy.Unreadable)
 }
 
+// UnprovenData returns the data with the highest revision that may be the cluster's, and that only the user can choose. It
+// also returns the name of its node. The revision is 0 if there is no such data.
+func (c *ControlPlane) UnprovenData() (on string, highest Found) {
+	for _, n := range c.Nodes {
+		if n.Report == nil {
+			continue
+		}
+		for _, f := range n.Report.Data.Ignored {
+			mayBeOwn := f.Doubt == datacopy.Unproven || f.Doubt == datacopy.OnlyDatabase
+			if mayBeOwn && f.Revision > highest.Revision {
+				on, highest = n.Name, f
+			}
+		}
+	}
+	return on, highest
+}
+
 // Directories returns the other directories of the node that contain keys, including kubeadm's copies. r may be nil.
 func (r *Report) Directories() []Found {
 	if r == nil {

@@ -64,8 +64,8 @@ func (l *inspector) search(ctx context.Context, d *Data) {
 	slices.SortFunc(d.Ignored, lastUsed)
 }
 
-// doubtAbout returns why a directory must not be chosen. One with an expected name may be chosen unless it is known to belong
-// to another cluster. Any other one needs a proof. If dirKnown is false, this directory may be the one of the node's etcd.
+// doubtAbout returns why a directory must not be chosen. One with an expected name may be chosen unless it lists only other
+// members than the node's. Any other one needs a proof. If dirKnown is false, this directory may be the one of the node's etcd.
 func (l *inspector) doubtAbout(f *Found, dirKnown bool) datacopy.Doubt {
 	switch {
 	case dirKnown && errors.Is(datadir.InUse(l.node.Path(f.Path)), datadir.ErrInUse):
@@ -78,6 +78,11 @@ func (l *inspector) doubtAbout(f *Found, dirKnown bool) datacopy.Doubt {
 
 	own := schema.Member{Name: l.facts.Etcd.Name, PeerURLs: l.facts.Etcd.PeerURLs}
 	doubt := datacopy.DoubtAbout(f.Source.Members, own)
+	differs := doubt == datacopy.OtherCluster
+	if differs && datacopy.HasDefaults(own) { // the unit of a package may have replaced the one that wrote the directory
+		doubt = datacopy.Unproven
+	}
+
 	switch {
 	case f.ByContent && !dirKnown:
 		return datacopy.Unproven
@@ -85,7 +90,7 @@ func (l *inspector) doubtAbout(f *Found, dirKnown bool) datacopy.Doubt {
 		return datacopy.Unreadable
 	case f.ByContent:
 		return doubt
-	case doubt == datacopy.OtherCluster && !f.Unstarted: // without flags, etcdutl writes its default member
+	case differs && !f.Unstarted: // without flags, etcdutl writes its default member
 		return doubt
 	}
 	return ""

@@ -64,7 +64,8 @@ func findings(d node.Data) string {
 	return strings.Join(all, ", ")
 }
 
-// TestSearch moves the directory "member" to the places that people use. The node has the flags of that member, or of another one.
+// TestSearch moves the directory "member" to the places that people use. The node has the flags of that member, of another one,
+// or the defaults.
 func TestSearch(t *testing.T) {
 	t.Parallel()
 	m := stoppedMember(t)
@@ -93,6 +94,12 @@ func TestSearch(t *testing.T) {
 			copyMember(t, m, other, "/var/lib/"+c.to)
 			if got := findings(inspect(t, other.Node).Data); got != c.found+" other-cluster" {
 				t.Errorf("the data of another cluster: got %s", got)
+			}
+
+			unset := emptiedNode(t, "default", "http://localhost:2380")
+			copyMember(t, m, unset, "/var/lib/"+c.to)
+			if got := findings(inspect(t, unset.Node).Data); got != c.found+" unproven" {
+				t.Errorf("next to an etcd without settings: got %s", got)
 			}
 		})
 	}

@@ -43,6 +43,11 @@ func (d Doubt) Words() string {
 // defaultName is the name of a member without the flag --name.
 const defaultName = "default"
 
+// HasDefaults reports whether a member has the name and the address of an etcd without settings. Those identify no cluster.
+func HasDefaults(m schema.Member) bool {
+	return m.Name == defaultName && slices.ContainsFunc(m.PeerURLs, notation.IsLoopbackURL)
+}
+
 // DoubtAbout compares the members in a database with the name and the peer URLs of a node's member. It returns "" if the
 // database provably belongs to that member's cluster. IDs cannot prove that: all etcds with the default flags have the same ones.
 func DoubtAbout(listed []schema.Member, own schema.Member) Doubt {
