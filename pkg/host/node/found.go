@@ -79,7 +79,7 @@ func (l *inspector) doubtAbout(f *Found, dirKnown bool) datacopy.Doubt {
 	own := schema.Member{Name: l.facts.Etcd.Name, PeerURLs: l.facts.Etcd.PeerURLs}
 	doubt := datacopy.DoubtAbout(f.Source.Members, own)
 	differs := doubt == datacopy.OtherCluster
-	if differs && datacopy.HasDefaults(own) { // the unit of a package may have replaced the one that wrote the directory
+	if differs && datacopy.HasDefaults(own) { // a package's default unit may have replaced the administrator's etcd.service
 		doubt = datacopy.Unproven
 	}
 
