@@ -120,13 +120,14 @@ func (s *Search) describeDirectory(ctx context.Context, from *Source, dir data) 
 // not read the database.
 func (s *Search) doubtAbout(from *Source, dir data) datacopy.Doubt {
 	etcd := s.Plane.Node(dir.node).Report.Etcd
-	doubt := datacopy.DoubtAbout(from.listed, schema.Member{Name: etcd.Name, PeerURLs: etcd.PeerURLs})
+	own := schema.Member{Name: etcd.Name, PeerURLs: etcd.PeerURLs}
+	doubt := datacopy.DoubtAbout(from.listed, own)
 	switch {
 	case dir.directory.ByContent && from.OtherCA:
 		return datacopy.OtherCluster
 	case dir.directory.ByContent:
 		return doubt
-	case dir.Revision == unreadableRevision && doubt == datacopy.OtherCluster:
+	case dir.Revision == unreadableRevision && datacopy.ListsOnlyOthers(from.listed, own):
 		return doubt
 	}
 	return ""

@@ -37,3 +37,18 @@ func TestDirectoryOfOtherCluster(t *testing.T) {
 		}
 	}
 }
+
+// Next to an etcd without settings, a repaired directory is no source, and is not said to belong to another cluster.
+func TestDirectoryNextToDefaultFlags(t *testing.T) {
+	t.Parallel()
+	r := choose(t, topologytest.Situation(t, 1, "cp1 empty, no API"))
+	etcd := &r.Plane.Node("cp1").Report.Etcd
+	from := &Source{listed: []schema.Member{{Name: etcd.Name, PeerURLs: etcd.PeerURLs}}}
+	etcd.Name = "default"
+	etcd.PeerURLs = []string{"http://localhost:2380"}
+
+	dir := directoryData("cp1", topology.Found{Path: "/var/lib/etcd.old", Revision: unreadableRevision})
+	if doubt := (&Search{Remedy: r}).doubtAbout(from, dir); doubt != datacopy.Unproven {
+		t.Errorf("got %q", doubt)
+	}
+}

@@ -165,7 +165,7 @@ func NoSource(f *fleet.Fleet, plane *topology.ControlPlane, passed ...string) er
 	if f.Set == nil {
 		advice = "if there are other members, add their hosts with --ssh; otherwise " + advice
 	}
-	if on, found := plane.UnprovenData(); found.Revision > emptyRevision {
+	if on, found := plane.UnprovenData(); on != "" {
 		dir := directoryData(on, found).name
 		advice += "; if you know that " + dir + " has this cluster's data, make that snapshot from it: " +
 			hint.Plugin("save", "SNAPSHOT").Flag("tail", "include").Flag("node", dir).For(f)

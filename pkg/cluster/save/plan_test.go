@@ -39,4 +39,10 @@ func TestUnprovenDataIsOffered(t *testing.T) {
 	if !errors.Is(err, ErrNoSource) || !strings.HasSuffix(hint.Of(err), "--node cp1:/var/lib/etcd/default") {
 		t.Errorf("got %v, with the hint %q", err, hint.Of(err))
 	}
+
+	plane.Node("cp1").Report.Data.Ignored[0].Revision = 1
+	_, err = chooser{plane: plane}.choose()
+	if !errors.Is(err, ErrNoSource) || strings.Contains(hint.Of(err), "--node") {
+		t.Errorf("data without keys: got %v, with the hint %q", err, hint.Of(err))
+	}
 }

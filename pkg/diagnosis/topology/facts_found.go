@@ -32,7 +32,7 @@ func (f Found) needsRepair() bool {
 }
 
 // UnprovenData returns the data with the highest revision that may be the cluster's, and that only the user can choose. It
-// also returns the name of its node. The revision is 0 if there is no such data.
+// also returns the name of its node. That name is "" if no such data has keys.
 func (c *ControlPlane) UnprovenData() (on string, highest Found) {
 	for _, n := range c.Nodes {
 		if n.Report == nil {
@@ -40,7 +40,7 @@ func (c *ControlPlane) UnprovenData() (on string, highest Found) {
 		}
 		for _, f := range n.Report.Data.Ignored {
 			mayBeOwn := f.Doubt == datacopy.Unproven || f.Doubt == datacopy.OnlyDatabase
-			if mayBeOwn && f.Revision > highest.Revision {
+			if mayBeOwn && f.Revision > max(highest.Revision, firstRevision) {
 				on, highest = n.Name, f
 			}
 		}

@@ -78,11 +78,6 @@ func (l *inspector) doubtAbout(f *Found, dirKnown bool) datacopy.Doubt {
 
 	own := schema.Member{Name: l.facts.Etcd.Name, PeerURLs: l.facts.Etcd.PeerURLs}
 	doubt := datacopy.DoubtAbout(f.Source.Members, own)
-	differs := doubt == datacopy.OtherCluster
-	if differs && datacopy.HasDefaults(own) { // a package's default unit may have replaced the administrator's etcd.service
-		doubt = datacopy.Unproven
-	}
-
 	switch {
 	case f.ByContent && !dirKnown:
 		return datacopy.Unproven
@@ -90,7 +85,7 @@ func (l *inspector) doubtAbout(f *Found, dirKnown bool) datacopy.Doubt {
 		return datacopy.Unreadable
 	case f.ByContent:
 		return doubt
-	case differs && !f.Unstarted: // without flags, etcdutl writes its default member
+	case datacopy.ListsOnlyOthers(f.Source.Members, own) && !f.Unstarted: // without flags, etcdutl writes its default member
 		return doubt
 	}
 	return ""

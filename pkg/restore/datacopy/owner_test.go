@@ -21,6 +21,7 @@ func TestDoubtAbout(t *testing.T) {
 		"the package of a distribution":    {member("cp1", local), member("cp1", here), Unproven},
 		"an earlier name":                  {member("old", here), member("cp1", here), Unproven},
 		"no manifest":                      {member("cp1", here), schema.Member{}, Unproven},
+		"the unit of a package":            {member("cp1", here), member("default", local), Unproven},
 		"another cluster":                  {member("calico", there), member("cp1", here), OtherCluster},
 		"another etcd on the loopback":     {member("calico", local), member("cp1", local), OtherCluster},
 	} {
