@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/host/journal"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeserver"
@@ -72,6 +73,9 @@ func example(t reflect.Type) reflect.Value {
 	v := reflect.New(t).Elem()
 	if t == reflect.TypeFor[journal.Signal]() {
 		return reflect.ValueOf(journal.Go)
+	}
+	if t == reflect.TypeFor[decision.Action]() {
+		return reflect.ValueOf(decision.Restart{Component: "x"})
 	}
 	switch t.Kind() {
 	case reflect.String:

@@ -28,7 +28,7 @@ func localPaths() []string {
 		cli + "ClusterOptions.wrongKubeconfig", cli + "Options.OpenHosts", cli + "hostsFile", cli + "Options.noKubeconfig", cli + "Machine", cli + "inNode",
 		cli + "source", cli + "localPath",
 		"plugins/etcdrestore/internal/cluster.HostsOptions.Run", "plugins/etcdrestore/internal/cluster.inSet.oldData",
-		"plugins/etcdrestore/internal/cluster.recovering.compact",
+		"plugins/etcdrestore/internal/cluster.procedure.compact",
 		"plugins/etcdrestore/internal/cluster.recovering.withPlan", procedures + "remedy.Remember", procedures + "remedy.recordOf",
 		procedures + "fleet.SendSecret", procedures + "fleet.Loan.fetch", procedures + "fleet.Loan.takeOver",
 		procedures + "fleet.Loan.Save", procedures + "fleet.hasDownload", "pkg/kube/undo",
@@ -43,7 +43,6 @@ func localWork() []string {
 		"plugins/etcdrestore/internal/node", "plugins/snapshotx", "pkg/backup/archiver", "pkg/backup/drill.Run", "pkg/host/journal.List",
 		"pkg/bucket/internal/directory", "pkg/restore/evidence.LeftInLog", "pkg/host/kubeadm.Node", "pkg/run/noderun.OldDirs",
 		"pkg/run/noderestore.machine",     // the workstation only lists the names of steps
-		"pkg/run/nodefix.table",           // the workstation only reads the risks and the guards of actions
 		"pkg/cluster/archivers.NewKeeper", // it runs in a pod on the node
 	}
 }

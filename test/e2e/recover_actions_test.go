@@ -9,6 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/run/nodefix"
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 )
@@ -29,10 +32,10 @@ func TestRecoverActs(t *testing.T) {
 	t.Run("files gone", func(t *testing.T) {
 		n.Shell(t, "mv /var/lib/etcd /var/lib/moved")
 		defer n.Shell(t, "mv -T /var/lib/moved /var/lib/etcd")
-		requireText(t, previewOn(t, n, "restart", "etcd"), "runs on files that are not in /var/lib/etcd")
-		requireText(t, previewOn(t, n, "restart kubelet", ""), "runs on files that are not in /var/lib/etcd")
+		requireText(t, previewOn(t, n, decision.Restart{Component: "etcd"}), "runs on files that are not in /var/lib/etcd")
+		requireText(t, previewOn(t, n, decision.RestartKubelet{}), "runs on files that are not in /var/lib/etcd")
 		n.Shell(t, haltPlane)
-		requireText(t, previewOn(t, n, "start kubelet", ""), "would start without its data")
+		requireText(t, previewOn(t, n, decision.StartKubelet{}), "would start without its data")
 		r.act(t, acceptActions)
 		requireInactive(t, n, "kubelet")
 	})
@@ -42,13 +45,13 @@ func TestRecoverActs(t *testing.T) {
 		result := r.act(t, acceptActions)
 		requireCode(t, stuck, result)
 		requireText(t, result.Stdout, "systemctl unmask kubelet")
-		requireText(t, previewOn(t, n, "start kubelet", ""), "is masked")
+		requireText(t, previewOn(t, n, decision.StartKubelet{}), "is masked")
 	})
 	t.Run("unfinished run", func(t *testing.T) {
 		const run = "/var/lib/etcd-restore/20270101T000000Z-aaaaaa"
 		n.Must(t, "mkdir", "-p", run)
 		defer n.Must(t, "rmdir", run)
-		requireText(t, previewOn(t, n, "start kubelet", ""), "20270101T000000Z-aaaaaa")
+		requireText(t, previewOn(t, n, decision.StartKubelet{}), "20270101T000000Z-aaaaaa")
 		r.act(t, acceptActions)
 		requireInactive(t, n, "kubelet")
 	})
@@ -128,14 +131,14 @@ func TestRecoverClearsTheWay(t *testing.T) {
 	})
 	t.Run("forced", func(t *testing.T) {
 		n.Shell(t, haltPlane+`sed -i 's/^    - etcd$/&\n    - --force-new-cluster/' /etc/kubernetes/manifests/etcd.yaml`)
-		requireText(t, previewOn(t, n, "start kubelet", ""), "--force-new-cluster")
+		requireText(t, previewOn(t, n, decision.StartKubelet{}), "--force-new-cluster")
 		requireRecovered(t, r.act(t, acceptActions))
 		n.Shell(t, `! grep -rE '"force-new-cluster":true' /var/log/pods`)
 	})
 	t.Run("no data and no kubelet", func(t *testing.T) {
 		n.Snapshot(t, snapshot)
 		n.Shell(t, asInPackage+"\n"+haltPlane)
-		applyOn(t, n, "move aside", "")
+		applyOn(t, n, decision.MoveAside{})
 		n.Shell(t, `crictl rmp -f $(crictl pods -q --name '^etcd-'); systemctl start kubelet
 			timeout 120 sh -c 'until crictl ps -aq --state exited --name "^etcd$" | grep -q .; do sleep 0.2; done'
 			test -f /var/lib/etcd/member; systemctl stop kubelet`)
@@ -196,7 +199,7 @@ func TestRecoverActsOnUnit(t *testing.T) {
 	t.Run("no data", func(t *testing.T) {
 		n.Snapshot(t, snapshot)
 		n.Shell(t, "systemctl stop etcd; rm -f /etc/systemd/system/etcd.service.d/once.conf; systemctl daemon-reload")
-		applyOn(t, n, "move aside", "")
+		applyOn(t, n, decision.MoveAside{})
 		requireStaysStopped(t, n, "etcd", restore())
 		requireRecovered(t, r.act(t, " --yes --accept backup"))
 	})
@@ -341,34 +344,35 @@ func (r *reader) answer(t *testing.T, question, name, consent string) (result la
 }
 
 // fixOn sends a request of recover to a node.
-func fixOn(t *testing.T, n *lab.Node, kind, arg, digest string) string {
+func fixOn(t *testing.T, n *lab.Node, action decision.Action, digest string) string {
 	t.Helper()
-	const request = `{"Apply": %t, "Tasks": [{"Kind": %q, "Arg": %q, "Digest": %q}]}`
-	return n.Must(t, node("request", "fix", fmt.Sprintf(request, digest != "", kind, arg, digest))...)
+	request, err := json.Marshal(nodeapi.FixRequest{Apply: digest != "", Tasks: []nodefix.Task{{Do: action, Digest: digest}}})
+	kit.Must(t, err)
+	return n.Must(t, node("request", "fix", string(request))...)
 }
 
 // previewOn returns a node's answer to an action. Its own guards apply even if the workstation's facts are outdated.
-func previewOn(t *testing.T, n *lab.Node, kind, arg string) string {
+func previewOn(t *testing.T, n *lab.Node, action decision.Action) string {
 	t.Helper()
-	return fixOn(t, n, kind, arg, "")
+	return fixOn(t, n, action, "")
 }
 
 // applyOn carries out an action on a node.
-func applyOn(t *testing.T, n *lab.Node, kind, arg string) {
+func applyOn(t *testing.T, n *lab.Node, action decision.Action) {
 	t.Helper()
 	var answer struct {
 		Previews []struct{ Digest, Error string }
 	}
-	kit.Must(t, json.Unmarshal([]byte(previewOn(t, n, kind, arg)), &answer))
+	kit.Must(t, json.Unmarshal([]byte(previewOn(t, n, action)), &answer))
 	requireEqual(t, "the error of the preview", "", answer.Previews[0].Error)
-	fixOn(t, n, kind, arg, answer.Previews[0].Digest)
+	fixOn(t, n, action, answer.Previews[0].Digest)
 }
 
 // requireRestart checks that a serving member has another process after its restart, and serves as soon as the request has ended.
 func requireRestart(t *testing.T, n *lab.Node) {
 	t.Helper()
 	before := n.Must(t, "pgrep", "-x", "etcd")
-	applyOn(t, n, "restart", "etcd")
+	applyOn(t, n, decision.Restart{Component: "etcd"})
 	requireEqual(t, "etcd has another process", true, n.Must(t, "pgrep", "-x", "etcd") != before)
 	requireText(t, n.Run(t, node("status", "-o", "json")...).Stdout, `"serves": true`)
 }

@@ -352,12 +352,8 @@ func (req *Request) oldQuorum(d *noderestore.Decision, inSnapshot []schema.Membe
 // bringBack returns the note about old members that are not in the plan, with a line for each step.
 func (req *Request) bringBack(names []string) string {
 	lines := []string{"not in the plan: " + strings.Join(names, ", ") + ". An excluded node must not boot with its old data"}
-	for _, s := range topology.BringBack(names...) {
-		if s.Do == topology.DoRejoin {
-			lines = append(lines, req.rejoin(s.Node))
-		} else {
-			lines = append(lines, "# "+s.Arg+":")
-		}
+	for _, name := range names {
+		lines = append(lines, "# "+topology.IfStarted(name)+":", req.rejoin(name))
 	}
 	return strings.Join(lines, "\n")
 }

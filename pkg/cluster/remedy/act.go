@@ -9,11 +9,9 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/task"
-	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
-	"github.com/etcd-restore/etcd-restore/pkg/link/transport"
 	"github.com/etcd-restore/etcd-restore/pkg/run/nodefix"
 )
 
@@ -30,19 +28,33 @@ const (
 
 // Action is an action of the diagnosis that a node carries out.
 type Action struct {
-	Node   string        `json:"node"`
-	Kind   decision.Kind `json:"action"`        // such as "start kubelet"
-	Arg    string        `json:"arg,omitempty"` // such as the name of a component
-	Result Result        `json:"result"`        // planned, refused, done or failed
+	Node   string `json:"node"`
+	Name   string `json:"action"`        // such as "start kubelet"
+	Arg    string `json:"arg,omitempty"` // such as the name of a component
+	Result Result `json:"result"`        // planned, refused, done or failed
 	nodefix.Preview
 	Kept string `json:"kept,omitempty"` // directory on the node with copies of the changed files
 
 	NodeTime time.Time `json:"-"` // of the node's report, with which Since can be compared
+
+	step decision.Step
 }
 
-// Decided returns the action as the diagnosis has it.
-func (a *Action) Decided() decision.Action {
-	return decision.Action{Kind: a.Kind, Node: a.Node, Arg: a.Arg}
+// newAction returns the action for a fix.
+func newAction(s decision.Step) *Action {
+	traits := s.Do.Traits()
+	return &Action{Node: s.On, Name: traits.Name, Arg: traits.Arg, Result: Planned, step: s}
+}
+
+// Step returns the action as the diagnosis has it.
+func (a *Action) Step() decision.Step { return a.step }
+
+// stepsOf returns the steps of some actions.
+func stepsOf(actions []*Action) (steps []decision.Step) {
+	for _, a := range actions {
+		steps = append(steps, a.step)
+	}
+	return steps
 }
 
 // Text returns what the action does, after the name of its node. An action for the whole cluster has no node.
@@ -53,9 +65,9 @@ func (a *Action) Text() string {
 	return a.Node + ": " + a.Does
 }
 
-// Preview asks the nodes what the actions would do. It drops those that a node refuses, with all that depend on them, and returns
+// preview asks the nodes what the actions would do. It drops those that a node refuses, with all that depend on them, and returns
 // the refused ones. It changes nothing.
-func (r *Remedy) Preview(ctx context.Context, f *fleet.Fleet) (refused []*Action) {
+func (r *Remedy) preview(ctx context.Context, c Cluster) (refused []*Action) {
 	byHost := map[string][]*Action{}
 	var hosts []string
 	for _, a := range r.Actions {
@@ -66,32 +78,32 @@ func (r *Remedy) Preview(ctx context.Context, f *fleet.Fleet) (refused []*Action
 		byHost[host] = append(byHost[host], a)
 	}
 	task.Map(hosts, func(host string) struct{} {
-		r.preview(ctx, f.Named(host), byHost[host])
+		r.previewOn(ctx, c, host, byHost[host])
 		return struct{}{}
 	})
 
-	var blocked blockage
+	var waiting held
 	r.Actions = slices.DeleteFunc(r.Actions, func(a *Action) bool {
-		if !blocked.has(a.Node) && a.Error != "" {
+		if !waiting.has(a.step) && a.Error != "" {
 			a.Result = Refused
 			refused = append(refused, a)
-			blocked.add(a.Decided())
+			waiting.add(a.step)
 		}
-		return blocked.has(a.Node)
+		return waiting.has(a.step)
 	})
 	return refused
 }
 
-// preview fills in the previews of the actions that one node carries out.
-func (r *Remedy) preview(ctx context.Context, n transport.Node, actions []*Action) {
+// previewOn fills in the previews of the actions that one node carries out.
+func (r *Remedy) previewOn(ctx context.Context, c Cluster, host string, actions []*Action) {
 	request := nodeapi.FixRequest{ClusterID: r.Plane.ClusterID}
 	for _, a := range actions {
 		request.Tasks = append(request.Tasks, r.task(a))
 	}
 
-	answer, err := nodeapi.On(n).Fix(ctx, request)
+	answer, err := c.Fix(ctx, host, request)
 	if err == nil && len(answer.Previews) != len(actions) {
-		err = fmt.Errorf("%s has described %d of %d actions", n.Name(), len(answer.Previews), len(actions))
+		err = fmt.Errorf("%s has described %d of %d actions", host, len(answer.Previews), len(actions))
 	}
 	for i, a := range actions {
 		if err != nil {
@@ -103,26 +115,13 @@ func (r *Remedy) preview(ctx context.Context, n transport.Node, actions []*Actio
 	}
 }
 
-// ActionRisks returns the risks of the actions, which Preview has to describe first.
-func (r *Remedy) ActionRisks() []Risk {
-	var all Remedy
-	for _, a := range r.Actions {
-		all.risk(Restart, slices.Contains(a.Risks, nodefix.Restart))
-		all.risk(Reconfigure, slices.Contains(a.Risks, nodefix.Reconfigure) || !slices.Contains(a.Risks, nodefix.Restart)) // so no action is without a risk
-		all.risk(Loss, slices.Contains(a.Risks, nodefix.Loss))
-		all.risk(Safeguards, slices.Contains(a.Risks, nodefix.Safeguards))
-		all.risk(Divergent, a.Kind == decision.MoveAside && r.Plane.Node(a.Node).HasWrites())
-	}
-	return all.Risks
-}
-
-// Act carries out the actions one at a time, and returns their errors. After a failure it only continues with starts on other
+// act carries out the actions one at a time, and returns their errors. After a failure it only continues with starts on other
 // nodes, and only if a start has failed: the other members may be enough for a quorum.
-func (r *Remedy) Act(ctx context.Context, f *fleet.Fleet) error {
+func (r *Remedy) act(ctx context.Context, c Cluster, u User) error {
 	var failed []string
 	var errs []error
 	for _, a := range r.Actions {
-		isStart := a.Decided().Is(decision.StartRuntime, decision.StartKubelet, decision.StartEtcd, decision.StartUnit)
+		isStart := a.step.Do.Traits().Starts
 		if slices.Contains(failed, a.Node) {
 			continue
 		}
@@ -130,7 +129,8 @@ func (r *Remedy) Act(ctx context.Context, f *fleet.Fleet) error {
 			break
 		}
 
-		err := r.carryOut(ctx, f, a)
+		u.Note(a.Text())
+		err := r.carryOut(ctx, c, a)
 		if err == nil {
 			continue
 		}
@@ -144,10 +144,9 @@ func (r *Remedy) Act(ctx context.Context, f *fleet.Fleet) error {
 }
 
 // carryOut sends an action to its node, and records the result.
-func (r *Remedy) carryOut(ctx context.Context, f *fleet.Fleet, a *Action) error {
-	f.Note(a.Text())
+func (r *Remedy) carryOut(ctx context.Context, c Cluster, a *Action) error {
 	request := nodeapi.FixRequest{ClusterID: r.Plane.ClusterID, Tasks: []nodefix.Task{r.task(a)}, Apply: true}
-	answer, err := nodeapi.On(f.Named(r.performer(a).Host)).Fix(ctx, request)
+	answer, err := c.Fix(ctx, r.performer(a).Host, request)
 	a.Kept = answer.Kept
 	a.Result = Done
 	if err != nil {
@@ -159,36 +158,15 @@ func (r *Remedy) carryOut(ctx context.Context, f *fleet.Fleet, a *Action) error 
 }
 
 func (r *Remedy) task(a *Action) nodefix.Task {
-	t := nodefix.Task{Action: a.Decided(), Digest: a.Digest, Peers: r.peersOf(a.Node)}
-	follows := func(kind decision.Kind) bool {
-		return slices.ContainsFunc(r.Actions[:slices.Index(r.Actions, a)], func(earlier *Action) bool {
-			return earlier.Node == a.Node && earlier.Kind == kind
-		})
-	}
-	t.AfterKubelet = follows(decision.RestartKubelet)
-	t.AfterRenewal = follows(decision.RenewCertificates)
+	earlier := stepsOf(r.Actions[:slices.Index(r.Actions, a)])
+	t := nodefix.Task{Do: a.step.Do, Digest: a.Digest}
+	t.Peers = r.peersOf(a.Node)
+	t.AfterKubelet = decision.Step{On: a.Node, Do: decision.RestartKubelet{}}.IsIn(earlier)
+	t.AfterRenewal = decision.Step{On: a.Node, Do: decision.RenewCertificates{}}.IsIn(earlier)
 	t.AcceptsLoss = slices.ContainsFunc(r.Actions, func(other *Action) bool { return other.Node == a.Node && other.Loses != "" })
-	if a.Kind == decision.Remove {
-		t.MustBeDown = !r.Plane.Node(a.Node).ReportsOnMember()
-	}
+	t.MustBeDown = decision.Is[decision.RemoveMember](a.step) && !r.Plane.Node(a.Node).ReportsOnMember()
 	return t
 }
 
 // performer returns the node that carries out an action.
-func (r *Remedy) performer(a *Action) *topology.Node { return performerOf(r.Plane, a.Decided()) }
-
-// performerOf returns the node that carries out an action, or nil. Another member that serves changes the cluster's own records.
-func performerOf(plane *topology.ControlPlane, a decision.Action) *topology.Node {
-	if !a.Is(decision.Remove, decision.Disarm) {
-		return plane.Node(a.Node)
-	}
-
-	for i := range plane.Nodes {
-		n := &plane.Nodes[i]
-		stays := n.Name != a.Node && !n.Asserted() && !n.Excluded && !plane.Decision().HasOn(n.Name, decision.Remove)
-		if n.Voter() && n.State == topology.Serving && stays {
-			return n
-		}
-	}
-	return nil
-}
+func (r *Remedy) performer(a *Action) *topology.Node { return r.Plane.Performer(a.step) }

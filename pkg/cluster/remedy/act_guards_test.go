@@ -9,14 +9,20 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
+func on(node string, action decision.Action) decision.Step {
+	return decision.Step{On: node, Do: action}
+}
+
+// refusal returns why the guards refuse an action on cp1, or nil.
+func refusal(r *Remedy, action decision.Action) *decision.Refusal {
+	return r.Plane.Guarded([]decision.Step{on("cp1", action)})[0].Refusal
+}
+
 // TestGuards proposes actions that any condition of the diagnosis could return, and checks how many of them recover takes.
 func TestGuards(t *testing.T) {
 	t.Parallel()
-	type actions = []decision.Action
-	on := func(node string, kind decision.Kind, arg string) decision.Action {
-		return decision.Action{Kind: kind, Node: node, Arg: arg}
-	}
-	kubelet := on("cp1", decision.StartKubelet, "")
+	type actions = []decision.Step
+	kubelet := on("cp1", decision.StartKubelet{})
 
 	for name, c := range map[string]struct {
 		situation string
@@ -24,20 +30,18 @@ func TestGuards(t *testing.T) {
 		want      int
 	}{
 		"one serving member at a time": {
-			"cp1 cp2 without a manifest", actions{on("cp1", decision.RestoreManifest, "etcd"), on("cp2", decision.RestoreManifest, "etcd")}, 1,
+			"cp1 cp2 without a manifest", actions{on("cp1", decision.RestoreManifest{Component: "etcd"}), on("cp2", decision.RestoreManifest{Component: "etcd"})}, 1,
 		},
 		"a kubelet would end etcd":           {"cp1 without a manifest, cp1 no kubelet", actions{kubelet}, 0},
-		"unless its manifest is back":        {"cp1 without a manifest, cp1 no kubelet", actions{on("cp1", decision.RestoreManifest, "etcd"), kubelet}, 2},
+		"unless its manifest is back":        {"cp1 without a manifest, cp1 no kubelet", actions{on("cp1", decision.RestoreManifest{Component: "etcd"}), kubelet}, 2},
 		"a kubelet would choose a manifest":  {"cp1 stopped, cp1 no kubelet, cp1 with two manifests", actions{kubelet}, 0},
 		"a kubelet may have other manifests": {"cp1 configured elsewhere, cp1 empty", actions{kubelet}, 0},
 		"a start would remove the others":    {"cp1 stopped, cp1 no kubelet, cp1 forced", actions{kubelet}, 0},
-		"a restart brings back no quorum":    {"cp1 stopped, cp2 cp3 off, no API", actions{on("cp1", decision.RestartKubelet, "")}, 0},
-		"an API server would serve old data": {"cp1 with its old manifest", actions{on("cp1", decision.RestoreManifest, "kube-apiserver")}, 0},
-		"another unit bypasses no guard":     {"cp1 empty, cp1 no kubelet", actions{on("cp1", decision.StartUnit, "kubelet.service")}, 0},
-		"a load balancer is such a unit":     {"all well", actions{on("cp1", decision.StartUnit, "haproxy.service")}, 1},
+		"a restart brings back no quorum":    {"cp1 stopped, cp2 cp3 off, no API", actions{on("cp1", decision.RestartKubelet{})}, 0},
+		"an API server would serve old data": {"cp1 with its old manifest", actions{on("cp1", decision.RestoreManifest{Component: "kube-apiserver"})}, 0},
 	} {
 		r := &Remedy{Plane: choose(t, topologytest.Situation(t, 3, c.situation)).Plane}
-		if r.take(c.proposed, nil); len(r.Actions) != c.want {
+		if r.take(r.Plane.Guarded(c.proposed), nil); len(r.Actions) != c.want {
 			t.Errorf("%s: got %q", name, describeActions(r))
 		}
 	}
@@ -46,8 +50,7 @@ func TestGuards(t *testing.T) {
 func TestOnlyMemberIsNotForced(t *testing.T) {
 	t.Parallel()
 	r := choose(t, topologytest.Situation(t, 1, "cp1 stopped, cp1 no kubelet, cp1 forced, no API"))
-	start := decision.Action{Kind: decision.StartKubelet, Node: "cp1"}
-	if len(r.Actions) != 1 || r.Actions[0].Kind != decision.SetFlag || r.check(start) == nil {
+	if len(r.Actions) != 1 || !decision.Is[decision.SetFlag](r.Actions[0].step) || refusal(r, decision.StartKubelet{}) == nil {
 		t.Errorf("got %q, for %s", describeActions(r), r.Plane.Verdict.Message)
 	}
 }
@@ -58,7 +61,7 @@ func TestStopKeepsLostFiles(t *testing.T) {
 		in := topologytest.Situation(t, 3, "cp1 leaderless")
 		in.Answers[0].Report.Data.InUse = inUse
 		r := &Remedy{Plane: choose(t, in).Plane}
-		if got := r.check(decision.Action{Kind: decision.StopEtcd, Node: "cp1"}) == nil; got != inUse {
+		if got := refusal(r, decision.StopEtcd{}) == nil; got != inUse {
 			t.Errorf("etcd uses its files: %t, and is stopped: %t", inUse, got)
 		}
 	}

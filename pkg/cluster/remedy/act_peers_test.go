@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/run/nodefix"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
@@ -16,7 +17,7 @@ func TestTaskHasPeers(t *testing.T) {
 		n.Report.APIServer.Safeguards.Encryption = "/etc/keys.yaml"
 		n.Report.APIServer.Ready = new(n.Name != "cp2")
 	}
-	r.Actions = []*Action{{Node: "cp1", Kind: decision.RestoreManifest, Arg: "kube-apiserver"}}
+	r.Actions = []*Action{newAction(on("cp1", decision.RestoreManifest{Component: "kube-apiserver"}))}
 	require := func(want ...string) {
 		t.Helper()
 		var got []string
@@ -35,8 +36,10 @@ func TestTaskHasPeers(t *testing.T) {
 
 func TestLostSafeguardsNeedConsent(t *testing.T) {
 	t.Parallel()
-	r := &Remedy{Actions: []*Action{{Preview: nodefix.Preview{Risks: []nodefix.Risk{nodefix.Reconfigure, nodefix.Safeguards}}}}}
-	if got := r.ActionRisks(); !slices.Equal(got, []Risk{Reconfigure, Safeguards}) {
+	a := newAction(on("cp1", decision.RestoreManifest{Component: "kube-apiserver"}))
+	a.Effect = nodefix.Effect{Changes: []string{"kube-apiserver.yaml"}, Weakens: true}
+	r := &Remedy{Plane: &topology.ControlPlane{}, Actions: []*Action{a}}
+	if got := r.Consents(); !slices.Equal(got, []Risk{Reconfigure, Safeguards}) {
 		t.Errorf("got %q", got)
 	}
 }

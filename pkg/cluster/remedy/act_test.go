@@ -15,7 +15,7 @@ import (
 func describeActions(r *Remedy) string {
 	var all []string
 	for _, a := range r.Actions {
-		all = append(all, strings.TrimSpace(a.Node+" "+string(a.Kind)+" "+a.Arg))
+		all = append(all, strings.TrimSpace(a.Node+" "+a.Name+" "+a.Arg))
 	}
 	return strings.Join(all, ", ")
 }
@@ -64,11 +64,7 @@ func TestActions(t *testing.T) {
 			t.Errorf("%+v: got %q, for %s", c, got, plane.Verdict.Message)
 		}
 
-		var tried []decision.Action
-		for _, a := range r.Actions {
-			tried = append(tried, a.Decided())
-		}
-		if again := describeActions(Choose(plane, false, tried...)); again != "" {
+		if again := describeActions(Choose(plane, false, stepsOf(r.Actions)...)); again != "" {
 			t.Errorf("%+v: %q is repeated", c, again)
 		}
 	}
@@ -80,7 +76,7 @@ func TestDisarm(t *testing.T) {
 	if r := choose(t, topologytest.Situation(t, 1, "cp1 differs")); r.Kind != Manual {
 		t.Errorf("for the only member: got %s: %s", r.Kind, describeActions(r))
 	}
-	if r := choose(t, topologytest.Situation(t, 3, "cp3 differs, cp3 deleted")); len(r.Actions) != 1 || r.Actions[0].Kind != decision.Disarm {
+	if r := choose(t, topologytest.Situation(t, 3, "cp3 differs, cp3 deleted")); len(r.Actions) != 1 || !decision.Is[decision.Disarm](r.Actions[0].step) {
 		t.Errorf("for a removed member: got %s: %s", r.Kind, describeActions(r))
 	}
 }
@@ -141,17 +137,17 @@ func TestNoActionDuringRun(t *testing.T) {
 func TestUnaskedMember(t *testing.T) {
 	t.Parallel()
 	in := topologytest.Situation(t, 2, "cp1 leaderless, cp2 not asked, no API")
-	if without := WithoutUnasked(choose(t, in).Plane); without != nil {
+	if without, mayBeGone := withoutUnasked(choose(t, in).Plane); mayBeGone {
 		t.Errorf("its peer URL may answer: %+v", without)
 	}
 
 	in.Answers[0].Report.Failure = &symptom.Failure{UnreachedPeers: []symptom.Link{{URL: "https://10.0.0.2:2380", Error: "no route to host"}}}
 	plane := choose(t, in).Plane
-	without := WithoutUnasked(plane)
-	if without == nil {
+	without, mayBeGone := withoutUnasked(plane)
+	if !mayBeGone {
 		t.Fatal(plane.Verdict.Message)
 	}
-	if open, _ := without.Open(plane); len(open) != 1 || open[0].Name != "cp2" {
+	if open, _ := openNodes(plane, without); len(open) != 1 || open[0].Name != "cp2" {
 		t.Errorf("the questions are about %v", open)
 	}
 
@@ -174,7 +170,8 @@ func TestOpenNodes(t *testing.T) {
 		{3, "cp1 leaderless, cp2 cp3 reinstalled, no API", "cp2 cp3"},
 	} {
 		plane := choose(t, topologytest.Situation(t, c.size, c.situation)).Plane
-		open, _ := RestoreWithout(plane).Open(plane)
+		without, _ := RestoreWithout(plane)
+		open, _ := openNodes(plane, without)
 		var names []string
 		for _, n := range open {
 			names = append(names, n.Name)

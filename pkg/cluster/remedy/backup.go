@@ -71,7 +71,7 @@ func (s *Search) describe(ctx context.Context, from *Source) error {
 	from.Revision = found.Revision
 	from.Time = found.Time
 	from.Undated = found.Undated
-	from.corrupt = found.Corrupt
+	from.Corrupt = found.Corrupt
 	from.data = data{Copy: found.Copy(), name: from.Name}
 	for _, m := range found.Listed {
 		from.listed = append(from.listed, schema.Member{Name: m.Name, PeerURLs: m.PeerURLs})

@@ -1,11 +1,11 @@
 package remedy
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
@@ -43,10 +43,10 @@ func TestOnlyCopyStays(t *testing.T) {
 			plane := choose(t, in).Plane
 			for _, argument := range []bool{false, true} {
 				r := Choose(plane, argument)
-				steps := WithoutRejoins(plane)
-				saves := slices.Contains(steps, topology.Step{Do: topology.DoSave, Node: "cp1"})
-				rejoins := slices.Contains(steps, topology.Step{Do: topology.DoRejoin, Node: "cp1"})
-				if RestoreWithout(plane) != nil {
+				steps := plane.Decision().Steps
+				saves := plane.Decision().HasOn("cp1", decision.Is[decision.Save])
+				rejoins := plane.Decision().HasOn("cp1", decision.Is[decision.GiveUp])
+				if _, advised := RestoreWithout(plane); advised {
 					t.Errorf("%s: the next step is recover again, which would print the same steps", fate)
 				}
 				if r.Kind != Manual || !saves || !rejoins {

@@ -20,32 +20,6 @@ import (
 // ErrStillFull is returned if the current keys alone fill the quota, or nearly. etcd then soon raises the alarm again.
 var ErrStillFull = errors.New("the current keys fill etcd's quota")
 
-// chooseCompaction takes the serving members, and the leader last. It needs a connection to each.
-func (r *Remedy) chooseCompaction() {
-	var followers, leaders []string
-	for _, n := range r.Plane.Nodes {
-		switch {
-		case n.State != topology.Serving || n.Member == nil:
-		case n.Excluded:
-			return
-		case n.Report.Health.IsLeader:
-			leaders = append(leaders, n.Name)
-		default:
-			followers = append(followers, n.Name)
-		}
-	}
-
-	members := slices.Concat(followers, leaders)
-	if len(members) < r.Plane.Verdict.Serving { // only Kubernetes reports that the other members serve
-		return
-	}
-
-	r.Kind = Compact
-	r.Members = members
-	r.Rest = r.Plane.Verdict.Serving < r.Plane.Verdict.Voters
-	r.risk(Compaction, true)
-}
-
 // NotDefragmented returns the members that a compaction leaves out, and whose databases may be full, too.
 func (r *Remedy) NotDefragmented() (names []string) {
 	for _, n := range r.Plane.Nodes {

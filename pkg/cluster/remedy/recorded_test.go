@@ -13,6 +13,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
+	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
 // TestRecordedOutages chooses the remedy for reports that real nodes have sent in test/e2e/outage.
@@ -29,8 +30,9 @@ func TestRecordedOutages(t *testing.T) {
 			fmt.Fprintln(&list, "  >", describeActions(r))
 		}
 		if r.Kind == Manual {
-			for _, s := range WithoutRejoins(r.Plane) {
-				fmt.Fprintln(&list, "  >", strings.Join(strings.Fields(fmt.Sprintln(s.Do, s.Node, s.Arg)), " "))
+			steps := decision.Reader{ByHand: true, AfterRecover: true}.List(r.Plane.Decision().Steps)
+			for _, line := range topologytest.Words(steps) {
+				fmt.Fprintln(&list, "  >", line)
 			}
 		}
 		if err := r.Plane.Check(); r.Kind == Restore && err != nil {
@@ -59,11 +61,11 @@ func TestStableChoiceOfCluster(t *testing.T) {
 func TestRestartStalled(t *testing.T) {
 	t.Parallel()
 	plane := choose(t, readReports(t, "testdata/outages/stalled-follower")).Plane
-	want := decision.Action{Kind: decision.RestartComponent, Node: "cp3", Arg: "etcd"}
-	if got := RestartStalled(plane, nil); got.Kind != Act || len(got.Actions) != 1 || got.Actions[0].Decided() != want {
+	want := on("cp3", decision.Restart{Component: "etcd"})
+	if got := restartStalled(plane, nil); got.Kind != Act || len(got.Actions) != 1 || !got.Actions[0].step.Same(want) {
 		t.Errorf("got %+v, want %v", got, want)
 	}
-	if got := RestartStalled(plane, []decision.Action{want}); got.Kind.Acts() {
+	if got := restartStalled(plane, []decision.Step{want}); got.Kind.Acts() {
 		t.Errorf("a restart that has not helped is repeated: %+v", got)
 	}
 }
@@ -125,7 +127,7 @@ func TestPrintedFlagsSuffice(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"one-machine-gone", "one-gone-one-hangs"} {
 		in := readReports(t, "testdata/outages/"+name)
-		without := RestoreWithout(choose(t, in).Plane)
+		without, _ := RestoreWithout(choose(t, in).Plane)
 		plane, err := topology.New(in, topology.Choice{Exclude: without.Exclude, Destroyed: without.Destroyed})
 		kit.Must(t, err)
 		if r := Choose(plane, false); r.Kind != Restore {

@@ -1,11 +1,12 @@
-// Package remedy finds the part of a decision of the diagnosis that this program can carry out by itself, and the data for it.
+// Package remedy is the command recover without its words. [Recover] repeats the diagnosis, takes the part of its decision that
+// needs no person, computes the effect of that remedy, asks the user, and carries it out.
 package remedy
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
@@ -68,57 +69,45 @@ func Risks() []Risk {
 
 // Remedy is the beginning of the advice for a control plane.
 type Remedy struct {
-	Kind  Kind
-	Plane *topology.ControlPlane
-	Risks []Risk // for a restore, those that the survey shows; see Search.RisksOf
-	Rest  bool   // steps for the user follow
+	Kind   Kind
+	Plane  *topology.ControlPlane
+	Choice topology.Choice // with which Recover has made the survey
+	Risks  []Risk          // that the survey shows; see Consents
+	Rest   bool            // steps for the user follow
 
 	Run     string          // to resume or roll back
 	Members []string        // to rejoin or to defragment, in this order
 	Stop    []string        // members that lock the data for a restore
 	Start   []string        // members whose rejoin has to start the kubelet; see Kubelets
-	Protect []topology.Step // keep etcd from overwriting a damaged database; a salvage at once replaces them
+	Protect []decision.Step // keep etcd from overwriting a damaged database; a salvage at once replaces them
+	Newer   string          // node that rejoins, and has a higher revision than the quorum; "" if there is none
+	Actions []*Action       // in their order
 
-	SetAside []SetAside // by a rejoin; for a restore, see Search.SetAsideBy
-	Served   int64      // revision of the members that a rejoin copies
-	Newer    string     // node with a higher revision than that; "" if there is none
+	Effect Effect
+	Source *Source // of a restore; nil until a Search has found it
 
-	Actions     []*Action // in their order
-	Afterwards  []string  // what remains for the user after the actions
-	afterChecks bool      // a failed check is their reason, and not the diagnosis
+	proposed    *Remedy // see Proposed
+	sourceRisks []Risk  // replace Risks once Source is known
+	leavesOut   bool    // Recover has left out nodes that the user has not named
+	afterChecks bool    // a failed check is the reason for the actions, and not the diagnosis
 }
 
-// Choose returns the remedy for the goal of the diagnosis. argument is true if the user has named a backup. tried has the
-// actions that were carried out or refused before.
-func Choose(plane *topology.ControlPlane, argument bool, tried ...decision.Action) *Remedy {
+// Choose returns the remedy for the decision of the diagnosis. argument is true if the user has named a backup. tried has the
+// steps that were taken or refused before.
+func Choose(plane *topology.ControlPlane, argument bool, tried ...decision.Step) *Remedy {
 	r := &Remedy{Kind: Manual, Plane: plane}
-	d := plane.Decision()
-	switch d.Goal {
-	case decision.NoChange:
-		r.Kind = Nothing
-	case decision.ToWait:
-		r.Kind = Wait
-	case decision.ToResume:
-		r.continueRun(Resume)
-	case decision.ToRollBack:
-		r.continueRun(Rollback)
-	case decision.ToFixPaths:
-		r.Kind = FixPaths
-		r.Rest = !d.Only(decision.FixPaths, decision.Status)
-	case decision.ToCompact:
-		r.chooseCompaction()
-	case decision.ToRejoin:
-		r.chooseMembers(d.Actions)
-		r.compareRejoining()
-	case decision.ToRestore:
-		r.chooseRestore(d.Actions, argument)
-	}
-
-	if d.State == topology.StateHealthy && argument && neverWritten(plane) {
+	switch d := plane.Decision(); {
+	case d.State == topology.StateHealthy && argument && neverWritten(plane):
 		r.Kind = Restore
 		r.Risks = []Risk{Backup}
+	case d.State == topology.StateHealthy:
+		r.Kind = Nothing
+	case d.Waits():
+		r.Kind = Wait
+	default:
+		r.chooseProcedure(d, argument)
 	}
-	r.startRuntimes(tried)
+
 	if r.Kind == Manual {
 		r.chooseActions(tried)
 	}
@@ -133,8 +122,34 @@ func Choose(plane *topology.ControlPlane, argument bool, tried ...decision.Actio
 	restoresSalvage := r.Kind == Restore && plane.Verdict.Salvage != nil
 	usesMemberData := r.Kind == Rejoin || r.Kind == FixPaths || restoresSalvage
 	r.risk(OtherSource, argument && usesMemberData)
+	r.computeEffect()
 	return r
 }
+
+// chooseProcedure takes the procedure with which a decision begins, if there is one.
+func (r *Remedy) chooseProcedure(d decision.Decision, argument bool) {
+	switch p := d.Procedure().(type) {
+	case decision.Resume:
+		r.continueRun(Resume, p.Run)
+	case decision.Rollback:
+		r.continueRun(Rollback, p.Run)
+	case decision.FixPaths:
+		r.Kind = FixPaths
+		r.Rest = !d.Only(decision.Is[decision.FixPaths], decision.Is[decision.Status])
+	case decision.Compact:
+		r.Kind = Compact
+		r.Members = p.Members
+		r.Rest = r.Plane.Verdict.Serving < r.Plane.Verdict.Voters
+		r.risk(Compaction, true)
+	case decision.Rejoin, decision.KeepCopy:
+		r.chooseRejoins(d.Steps)
+	case decision.Restore:
+		r.chooseRestore(p, argument)
+	}
+}
+
+// Proposed returns the remedy as it was at its first question. A restore that has stopped members since then has a newer survey.
+func (r *Remedy) Proposed() *Remedy { return cmp.Or(r.proposed, r) }
 
 // isChanging reports whether a node is still carrying out an action, as after a recover that was killed.
 func isChanging(plane *topology.ControlPlane) bool {
@@ -146,8 +161,8 @@ func neverWritten(plane *topology.ControlPlane) bool {
 	return !slices.ContainsFunc(plane.Nodes, func(n topology.Node) bool { return n.Report == nil || n.Report.Revision() != 1 })
 }
 
-// EmptyAndAlone reports whether the only node serves, and has never stored a key. It may be a first member that has lost its data.
-func (r *Remedy) EmptyAndAlone() bool {
+// emptyAndAlone reports whether the only node serves, and has never stored a key. It may be a first member that has lost its data.
+func (r *Remedy) emptyAndAlone() bool {
 	return r.Kind == Nothing && len(r.Plane.Nodes) == 1 && neverWritten(r.Plane)
 }
 
@@ -158,54 +173,43 @@ func (r *Remedy) risk(risk Risk, applies bool) {
 	}
 }
 
-// continueRun takes the last unfinished run.
-func (r *Remedy) continueRun(direction Kind) {
+// continueRun takes an unfinished run.
+func (r *Remedy) continueRun(direction Kind, run string) {
 	r.Kind = direction
-	r.Run = slices.MaxFunc(r.Plane.Runs, func(a, b topology.Run) int { return strings.Compare(a.Name, b.Name) }).ID()
-	r.risk(OtherRun, !isOwn(r.Run))
+	r.Run = run
+	r.risk(OtherRun, !isOwn(run))
 }
 
-// chooseMembers takes the rejoins up to the first action that is for the user.
-func (r *Remedy) chooseMembers(actions []decision.Action) {
+// chooseRejoins takes the rejoins up to the first step of another type.
+func (r *Remedy) chooseRejoins(steps []decision.Step) {
 	r.Rest = slices.ContainsFunc(r.Plane.Nodes, func(n topology.Node) bool { return n.Error != "" && !n.Excluded })
-	for i, a := range actions {
-		n := r.Plane.Node(a.Node)
-		rejoinsNext := i+1 < len(actions) && actions[i+1] == decision.Action{Kind: decision.Rejoin, Node: a.Node}
+	for _, s := range steps {
+		n := r.Plane.Node(s.On)
+		rejoin, isRejoin := s.Do.(decision.Rejoin)
 		switch {
-		case a.Is(decision.StartKubelet) && rejoinsNext && !n.Asserted():
-			r.Start = append(r.Start, n.Name)
-		case a.Is(decision.KeepCopy):
+		case decision.Is[decision.KeepCopy](s):
 			r.Newer = n.Name
-		case a.Is(decision.Rejoin) && n != nil && n.Report != nil && !n.Excluded:
-			r.Kind = Rejoin
-			r.Members = append(r.Members, n.Name)
-		default:
+			continue
+		case !isRejoin, s.Refusal != nil, n == nil, n.Report == nil, n.Excluded:
 			r.Rest = true
 			return
+		case rejoin.StartsKubelet:
+			r.Start = append(r.Start, n.Name)
 		}
+		r.Kind = Rejoin
+		r.Members = append(r.Members, n.Name)
 	}
 }
 
-// chooseRestore takes a restore, unless one of its preparations is for the user. Only the user can leave out a node.
-func (r *Remedy) chooseRestore(actions []decision.Action, argument bool) {
+// chooseRestore takes a restore, unless the user first has to save the history of deleted keys.
+func (r *Remedy) chooseRestore(p decision.Restore, argument bool) {
 	s := r.Plane.Verdict.Salvage
-	mustSaveHistory := r.Deleted() && (!argument || s != nil)
-	if len(stillToExclude(r.Plane)) > 0 || mustSaveHistory {
+	if p.Deleted && (!argument || s != nil) {
 		return
 	}
 
-	for _, a := range actions {
-		switch a.Kind {
-		case decision.StopRestarts:
-			r.Protect = append(r.Protect, r.Plane.StepsOf(a)...)
-		case decision.Unlock:
-			r.Stop = append(r.Stop, a.Node)
-		case decision.SaveHistory, decision.SaveMember, decision.SaveOlder, decision.Plan: // a Search finds the data
-		default:
-			return
-		}
-	}
-
+	r.Stop = p.Unlock
+	r.Protect = p.Protect
 	r.Kind = Restore
 	r.Rest = r.Plane.CheckNotForced() != nil
 	r.risk(Backup, s == nil)
@@ -214,28 +218,36 @@ func (r *Remedy) chooseRestore(actions []decision.Action, argument bool) {
 	r.risk(Repair, s != nil && s.Repair)
 }
 
-// Deleted reports whether a client has deleted the keys. An archive then has that deletion, too, so only the user can name
-// the right moment.
-func (r *Remedy) Deleted() bool { return r.Plane.Decision().Has(decision.SaveHistory) }
+// deleted reports whether a client has deleted the keys, so that only the user can name the right moment.
+func (r *Remedy) deleted() bool {
+	restore, _ := r.Plane.Decision().Procedure().(decision.Restore)
+	return restore.Deleted
+}
 
-// MayBeCrashing reports whether a member is in a state through which a crash loop passes: etcd locks its data for a moment,
+// ReplacesSteps reports whether recover is the only next step, because it would do or await what has no other command.
+func (r *Remedy) ReplacesSteps() bool {
+	steps := decision.Reader{}.List(r.Plane.Decision().Steps)
+	return r.Kind == Act || r.Kind != Manual && slices.ContainsFunc(steps, decision.Is[decision.Recover])
+}
+
+// mayBeCrashing reports whether a member is in a state through which a crash loop passes: etcd locks its data for a moment,
 // and its error appears only afterwards.
-func (r *Remedy) MayBeCrashing() bool {
+func (r *Remedy) mayBeCrashing() bool {
 	passing := []topology.State{topology.Hanging, topology.NoAnswer, topology.Stopped}
 	return slices.ContainsFunc(r.Plane.Nodes, func(n topology.Node) bool { return slices.Contains(passing, n.State) })
 }
 
-// Same reports whether two remedies do the same, for the same facts.
-func (r *Remedy) Same(other *Remedy) bool { return r.facts() == other.facts() }
+// same reports whether two remedies do the same, for the same facts.
+func (r *Remedy) same(other *Remedy) bool { return r.facts() == other.facts() }
 
-// StillFits reports whether an accepted remedy may begin, given the remedy of a later survey. A restore that stops members first
+// stillFits reports whether an accepted remedy may begin, given the remedy of a later survey. A restore that stops members first
 // chooses its source only afterwards, and asks again if that has other risks.
-func (r *Remedy) StillFits(now *Remedy) bool {
+func (r *Remedy) stillFits(now *Remedy) bool {
 	if r.Kind == Act {
 		return r.stillActs(now)
 	}
 	if len(r.Stop) == 0 {
-		return r.Same(now)
+		return r.same(now)
 	}
 	stopsMore := slices.ContainsFunc(now.Stop, func(name string) bool { return !slices.Contains(r.Stop, name) })
 	return now.Kind == Restore && !stopsMore
@@ -244,7 +256,7 @@ func (r *Remedy) StillFits(now *Remedy) bool {
 func (r *Remedy) facts() string {
 	text := fmt.Sprintln(r.Kind, r.Run, r.Members, r.Stop, r.Risks) // a kubelet may start by itself
 	for _, a := range r.Actions {
-		text += fmt.Sprintln(a.Decided())
+		text += fmt.Sprintln(a.Node, a.Name, a.Arg)
 	}
 	if s := r.Plane.Verdict.Salvage; r.Kind == Restore && s != nil {
 		text += fmt.Sprintln(s.From, s.Nodes, s.Revision)

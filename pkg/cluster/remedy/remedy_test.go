@@ -65,13 +65,13 @@ func requireSafe(t *testing.T, name string, r *Remedy) {
 		votedOut := strings.Contains(name, member+" voted out") // the quorum has all its writes
 		return r.Plane.Node(member).Report.Health.Serves || r.Plane.Node(member).State == topology.Stopped && !votedOut
 	}
-	unforces := len(r.Actions) == 1 && r.Actions[0].Kind == decision.SetFlag
+	unforces := len(r.Actions) == 1 && decision.Is[decision.SetFlag](r.Actions[0].step)
 	onlyStarts := r.Kind == Act && !slices.ContainsFunc(r.Actions, func(a *Action) bool { // that is right whatever the other members do
 		n := r.Plane.Node(a.Node)
-		if a.Kind == decision.EndLeftover { // it does not answer, and the pod starts with its data
+		if decision.Is[decision.EndLeftover](a.step) { // it does not answer, and the pod starts with its data
 			return !n.Report.HasLeftover()
 		}
-		return a.Kind != decision.StartEtcd || n.State != topology.Stopped
+		return !decision.Is[decision.StartEtcd](a.step) || n.State != topology.Stopped
 	})
 	for fault, found := range map[string]bool{
 		"the diagnosis is unknown":          r.Kind.Acts() && v.State == topology.StateUnknown && !onlyStarts,

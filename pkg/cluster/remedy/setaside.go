@@ -134,31 +134,31 @@ func (r *Remedy) wasPartOf(n, serving *topology.Node) bool {
 	return majorityRemains && slices.Contains(serving.Report.Data.Removed, d.MemberID)
 }
 
-// compareRejoining sets the risks of a rejoin. Intact data counts as another history, because the member could otherwise
+// compareRejoining sets the effect of a rejoin. Intact data counts as another history, because the member could otherwise
 // continue with it. The exception is a member that its quorum has removed.
 func (r *Remedy) compareRejoining() {
 	var served data
 	serving := r.bestServing()
 	if serving != nil {
 		served = memberData(serving)
+		r.Effect.Serves = served.copy()
 	}
-	r.Served = served.Revision
 
 	for _, name := range r.Members {
 		n := r.Plane.Node(name)
 		others := directories(n)
 		switch {
 		case n.State == topology.Emptied && n.Report.Revision() > 1: // clients can write to it until it stops
-			r.SetAside = append(r.SetAside, memberData(n).aside(Divergent))
+			r.Effect.SetAside = append(r.Effect.SetAside, memberData(n).aside(Divergent))
 		case !n.HasWrites():
 		case n.State == topology.Damaged && r.wasPartOf(n, serving), r.removedByQuorum(n, serving):
 			others = append(others, memberData(n))
 		default:
-			r.SetAside = append(r.SetAside, memberData(n).aside(Divergent))
+			r.Effect.SetAside = append(r.Effect.SetAside, memberData(n).aside(Divergent))
 		}
-		r.SetAside = append(r.SetAside, setAside(served, others)...)
+		r.Effect.SetAside = append(r.Effect.SetAside, setAside(served, others)...)
 	}
-	r.addRisks(r.SetAside)
+
 }
 
 func (r *Remedy) addRisks(all []SetAside) {
@@ -167,9 +167,9 @@ func (r *Remedy) addRisks(all []SetAside) {
 	}
 }
 
-// SetAsideBy returns the data that a restore from a source sets aside.
-func (s *Search) SetAsideBy(from *Source) []SetAside {
-	if s.Deleted() { // the user goes back on purpose
+// setAsideBy returns the data that a restore from a source sets aside.
+func (s *Search) setAsideBy(from *Source) []SetAside {
+	if s.deleted() { // the user goes back on purpose
 		return nil
 	}
 	others := slices.Clone(s.read)

@@ -36,11 +36,11 @@ type Source struct {
 
 	Salvage *nodeapi.Salvage `json:"salvage,omitempty"` // if it was read from a data directory
 
-	Path string      `json:"-"` // local, or NODE:PATH
-	Loan *fleet.Loan `json:"-"` // instead of Path
+	Path    string      `json:"-"` // local, or NODE:PATH
+	Loan    *fleet.Loan `json:"-"` // instead of Path
+	Corrupt bool        `json:"-"` // it has the alarm CORRUPT; for the data of a member, only the plan of the restore shows that
 
 	argument bool
-	corrupt  bool            // it is a backup with the alarm CORRUPT
 	known    bool            // it is one of the backups that the nodes know
 	stranger bool            // no CA is known, and none of its members has the name or address of a node
 	listed   []schema.Member // the members in a backup or a directory
@@ -99,10 +99,12 @@ func (s *Search) Close(ctx context.Context) {
 }
 
 // Best returns the source that loses least. It tells the user about backups that may be better, and cannot be read.
+// It completes the effect of the remedy.
 func (s *Search) Best(ctx context.Context) (*Source, error) {
 	best, err := s.best(ctx)
 	if best != nil {
 		s.reportUnread(best)
+		s.Choose(best)
 	}
 	return best, err
 }
@@ -112,7 +114,7 @@ func (s *Search) best(ctx context.Context) (*Source, error) {
 	if err != nil {
 		return given, err
 	}
-	if s.Deleted() {
+	if s.deleted() {
 		return given, nil
 	}
 
@@ -182,8 +184,15 @@ func NoSource(f *fleet.Fleet, plane *topology.ControlPlane, passed ...string) er
 	return hint.New(fmt.Errorf("%w: %s", ErrManual, strings.TrimSuffix(text, ".")), "%s", advice)
 }
 
-// RisksOf returns the risks of a restore from a source.
-func (s *Search) RisksOf(from *Source) []Risk {
+// Choose makes a source that of the restore.
+func (s *Search) Choose(from *Source) {
+	s.Source = from
+	s.sourceRisks = s.risksOf(from)
+	s.Effect = Effect{Serves: &Copy{Name: from.Name, Revision: from.Revision}, SetAside: s.setAsideBy(from), Complete: from.Complete && !from.Partial()}
+}
+
+// risksOf returns the risks of a restore from a source.
+func (s *Search) risksOf(from *Source) []Risk {
 	var r Remedy
 	r.risk(Backup, from.Backup)
 	r.risk(Repair, from.Base != "")
@@ -194,7 +203,7 @@ func (s *Search) RisksOf(from *Source) []Risk {
 	r.risk(Unproven, !from.Backup && !from.Complete && (!from.Partial() || slices.Contains(s.Risks, Unproven)))
 	r.risk(OtherSource, s.Argument != "" && !from.argument)
 	r.risk(Divergent, from.OtherCA)
-	r.addRisks(s.SetAsideBy(from))
+	r.addRisks(s.setAsideBy(from))
 	return r.Risks
 }
 
@@ -208,7 +217,7 @@ func (s *Search) pass(what string, why error) {
 
 // isLastResort reports whether any other data of the cluster is preferred: a restore would refuse the source, and the user
 // has not named it.
-func (s *Source) isLastResort() bool { return s.corrupt && !s.argument }
+func (s *Source) isLastResort() bool { return s.Corrupt && !s.argument }
 
 // better returns the newer of two sources, or else the first. Both may be nil.
 func (s *Search) better(a, b *Source) *Source {
@@ -218,7 +227,7 @@ func (s *Search) better(a, b *Source) *Source {
 	if datacopy.BestCopy([]*Source{a, b}, (*Source).facts) == b {
 		a, b = b, a
 	}
-	if a.isLastResort() && !b.corrupt && !b.facts().OtherCA {
+	if a.isLastResort() && !b.Corrupt && !b.facts().OtherCA {
 		s.Passed = append(s.Passed, fmt.Sprintf("%s has revision %d and the alarm CORRUPT, and is not used; to restore it anyway: %s",
 			a.Name, a.Revision, hint.Plugin("restore", a.Name).Switch(soundness.AllowFlag).For(s.Fleet)))
 		return b

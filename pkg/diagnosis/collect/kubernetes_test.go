@@ -3,7 +3,6 @@ package collect_test
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 
@@ -75,8 +74,8 @@ func TestNodeWithoutLabel(t *testing.T) {
 		if len(plane.Findings) != 1 || plane.Findings[0].Kind != tc.want {
 			t.Errorf("%s: got %+v, want %s", name, plane.Findings, tc.want)
 		}
-		want := decision.Action{Kind: decision.MarkControlPlane, Node: "cp2", Arg: decision.WithTaint}
-		if got := plane.Decision().Actions; !slices.Contains(got, want) {
+		want := decision.Step{On: "cp2", Do: decision.MarkControlPlane{Taint: true}}
+		if got := plane.Decision().Steps; !want.IsIn(got) {
 			t.Errorf("%s: no %v in %v", name, want, got)
 		}
 	}

@@ -1,7 +1,7 @@
-// Package decision is the result of the diagnosis: a state, a goal, the actions that reach the goal, and the reasons.
+// Package decision is the result of the diagnosis: a state, its reasons, and a tree of steps.
 //
-// Each condition in pkg/diagnosis/topology returns a Decision, and builds it from the Advice of its parts. The message and the commands
-// that status prints are made from it afterwards. recover reads the goal and the actions, and never a text.
+// Each [Step] has a typed [Action]. The [Traits] of that type say who carries it out, and what has to wait for it. recover takes
+// the steps that need no person, and a [Reader] turns the same tree into the list that status prints.
 package decision
 
 import (
@@ -10,32 +10,15 @@ import (
 	"strings"
 )
 
-// Goal is the procedure that ends the outage, or its first part.
-type Goal int
-
-// The goals.
-const (
-	ByHand     Goal = iota // the user has to act, or to choose
-	NoChange               // the control plane is healthy
-	ToWait                 // it needs nothing but time
-	ToResume               // an unfinished restore or rejoin
-	ToRollBack             // an unfinished restore or rejoin
-	ToFixPaths             // etcd has to use its current data directory
-	ToCompact              // and to defragment
-	ToRejoin               // members get the data of a quorum
-	ToRestore              // all members get the same new data
-)
-
 // Decision is the state of a control plane, with the advice for it.
 type Decision struct {
 	State string
 	Advice
 }
 
-// Advice is a goal with its actions and reasons. The zero value advises nothing.
+// Advice contains steps and their reasons. The zero value advises nothing.
 type Advice struct {
-	Goal    Goal
-	Actions []Action // in the order in which they have to happen
+	Steps   []Step   // in the order in which they have to happen
 	Reasons []string // sentences, or clauses that the caller joins to one
 
 	ComparesMembers bool // the advice rests on the choice of the member with the best data
@@ -60,40 +43,31 @@ func (a *Advice) Say(reasons ...string) {
 // Sayf adds a formatted reason.
 func (a *Advice) Sayf(format string, args ...any) { a.Say(fmt.Sprintf(format, args...)) }
 
-// Add adds an action.
-func (a *Advice) Add(kind Kind, node, arg string) {
-	a.Actions = append(a.Actions, Action{kind, node, arg})
-}
+// Add adds steps.
+func (a *Advice) Add(steps ...Step) { a.Steps = append(a.Steps, steps...) }
 
 // On adds an action for each of some nodes.
-func (a *Advice) On(kind Kind, nodes ...string) {
+func (a *Advice) On(action Action, nodes ...string) {
 	for _, node := range nodes {
-		a.Add(kind, node, "")
+		a.Add(Step{On: node, Do: action})
 	}
 }
 
 // Then adds an action that is not for one node.
-func (a *Advice) Then(kind Kind) { a.Add(kind, "", "") }
+func (a *Advice) Then(action Action) { a.Add(Step{Do: action}) }
 
-// Note adds what the user has to do or to check without a command.
-func (a *Advice) Note(text string) { a.Add(Note, "", text) }
+// OnlyIf adds steps for a case that only the user can confirm, and their reasons.
+func (a *Advice) OnlyIf(condition string, then Advice) {
+	if len(then.Steps) > 0 && condition != "" {
+		then.Steps = []Step{{Do: OnlyIf{Condition: condition, Steps: then.Steps}}}
+	}
+	a.Append(then)
+}
 
-// Append adds other advice. The first part that has actions sets the goal, unless it only waits and a later part does not.
+// Append adds other advice.
 func (a *Advice) Append(parts ...Advice) {
 	for _, next := range parts {
-		switch {
-		case len(next.Actions) == 0:
-		case len(a.Actions) == 0:
-			a.Goal = next.Goal
-		case a.Goal == ToWait && next.Goal != ToWait:
-			a.Goal = ByHand
-		}
-
-		for _, action := range next.Actions {
-			if action.Kind != PublishPeerURL || !slices.Contains(a.Actions, action) { // once is enough for all rejoins
-				a.Actions = append(a.Actions, action)
-			}
-		}
+		a.Add(next.Steps...)
 		a.Reasons = append(a.Reasons, next.Reasons...)
 
 		a.ComparesMembers = a.ComparesMembers || next.ComparesMembers
@@ -103,23 +77,40 @@ func (a *Advice) Append(parts ...Advice) {
 	}
 }
 
-// AppendNew is like Append, but omits the actions that a has already. Several nodes may need the same action.
+// AppendNew is like Append, but omits the steps that a has already. Several nodes may need the same step.
 func (a *Advice) AppendNew(next Advice) {
-	next.Actions = slices.DeleteFunc(slices.Clone(next.Actions), func(action Action) bool { return slices.Contains(a.Actions, action) })
+	next.Steps = slices.DeleteFunc(slices.Clone(next.Steps), func(s Step) bool { return s.IsIn(a.Steps) })
 	a.Append(next)
 }
 
-// Has reports whether an action is of one of these kinds.
-func (a Advice) Has(kinds ...Kind) bool {
-	return slices.ContainsFunc(a.Actions, func(action Action) bool { return action.Is(kinds...) })
+// Waits reports whether the control plane needs nothing but time.
+func (a Advice) Waits() bool { return len(a.Steps) > 0 && a.Only(Is[Wait]) }
+
+// Only reports whether each step at the top of the tree has one of some properties.
+func (a Advice) Only(properties ...func(Step) bool) bool {
+	return !slices.ContainsFunc(a.Steps, func(s Step) bool { return !s.hasAny(properties) })
 }
 
-// HasOn reports whether an action for a node is of one of these kinds.
-func (a Advice) HasOn(node string, kinds ...Kind) bool {
-	return slices.ContainsFunc(a.Actions, func(action Action) bool { return action.Node == node && action.Is(kinds...) })
+// Has reports whether any step of the tree has one of some properties.
+func (a Advice) Has(properties ...func(Step) bool) bool {
+	return slices.ContainsFunc(All(a.Steps), func(s Step) bool { return s.hasAny(properties) })
 }
 
-// Only reports whether all actions are of these kinds.
-func (a Advice) Only(kinds ...Kind) bool {
-	return !slices.ContainsFunc(a.Actions, func(action Action) bool { return !action.Is(kinds...) })
+// HasOn is like Has for the steps of one node.
+func (a Advice) HasOn(node string, properties ...func(Step) bool) bool {
+	return a.Has(func(s Step) bool { return s.On == node && s.hasAny(properties) })
+}
+
+// Procedure returns the procedure with which the advice begins. It returns nil if another step comes first, or if the procedure
+// has to wait for the user.
+func (a Advice) Procedure() Action {
+	if len(a.Steps) == 0 {
+		return nil
+	}
+
+	first := a.Steps[0]
+	if first.Refusal != nil || first.Do.Traits().By != Workstation {
+		return nil
+	}
+	return first.Do
 }

@@ -1,44 +1,39 @@
 package decision
 
-import (
-	"slices"
-	"testing"
-)
+import "testing"
 
-func TestGoalOfJoinedAdvice(t *testing.T) {
+func TestProcedure(t *testing.T) {
 	t.Parallel()
-	advise := func(goal Goal, kind Kind) Advice { return Advice{Goal: goal, Actions: []Action{{Kind: kind}}} }
-	rejoin := advise(ToRejoin, Rejoin)
-	wait := advise(ToWait, Watch)
-	showLog := advise(ByHand, ShowLog)
-
+	rejoin := Step{On: "cp1", Do: Rejoin{}}
 	for name, tc := range map[string]struct {
-		parts []Advice
-		want  Goal
+		steps []Step
+		want  Action
 	}{
-		"the first action decides":         {[]Advice{rejoin, showLog}, ToRejoin},
-		"the user has to act first":        {[]Advice{showLog, rejoin}, ByHand},
-		"a part without actions has none":  {[]Advice{{Goal: ToRestore}, rejoin}, ToRejoin},
-		"waiting does not hide other work": {[]Advice{wait, rejoin}, ByHand},
-		"all parts wait":                   {[]Advice{wait, wait}, ToWait},
+		"no step":           {},
+		"it comes first":    {[]Step{rejoin, {Do: Status{}}}, Rejoin{}},
+		"after a person":    {[]Step{{Do: Task{Text: "mount the disk"}}, rejoin}, nil},
+		"below a condition": {[]Step{{Do: OnlyIf{Condition: "only if", Steps: []Step{rejoin}}}}, nil},
+		"it is refused":     {[]Step{{On: "cp1", Do: Rejoin{}, Refusal: &Refusal{}}}, nil},
 	} {
-		var a Advice
-		a.Append(tc.parts...)
-		if a.Goal != tc.want {
-			t.Errorf("%s: the goal is %d, and not %d", name, a.Goal, tc.want)
+		if got := (Advice{Steps: tc.steps}).Procedure(); got != tc.want {
+			t.Errorf("%s: got %v, want %v", name, got, tc.want)
 		}
 	}
 }
 
-func TestAppendNewKeepsItsArgument(t *testing.T) {
+// A new action that declares nothing is left to a person, and all later steps wait for it.
+func TestZeroTraitsAreSafe(t *testing.T) {
 	t.Parallel()
-	var a, next Advice
-	a.On(Rejoin, "cp1")
-	next.On(Rejoin, "cp1", "cp2")
+	if traits := (Traits{}); traits.By != Person || traits.Holds != AllSteps {
+		t.Errorf("%+v", traits)
+	}
+}
 
-	a.AppendNew(next)
-	want := []Action{{Kind: Rejoin, Node: "cp1"}, {Kind: Rejoin, Node: "cp2"}}
-	if !slices.Equal(a.Actions, want) || !slices.Equal(next.Actions, want) {
-		t.Errorf("got %v from %v", a.Actions, next.Actions)
+func TestHasSearchesTheTree(t *testing.T) {
+	t.Parallel()
+	var a Advice
+	a.OnlyIf("only if", Advice{Steps: []Step{{On: "cp1", Do: StartKubelet{}, Otherwise: []Step{{On: "cp1", Do: GiveUp{}}}}}})
+	if !a.HasOn("cp1", Is[GiveUp]) || a.HasOn("cp2", Is[GiveUp]) || !a.Only(Is[OnlyIf]) {
+		t.Errorf("%+v", a)
 	}
 }

@@ -1,9 +1,6 @@
 package topology
 
 import (
-	"cmp"
-	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
@@ -17,52 +14,14 @@ func (r *Report) IsManaged() bool {
 	return managed
 }
 
-// CheckStart returns why the node's etcd must not be started or restarted without the user, or nil. An etcd without its data
-// begins an empty cluster or votes without its writes, and each start can overwrite what a repair needs.
-func (r *Report) CheckStart() error {
-	d := &r.Data
-	if err := cmp.Or(r.CheckStop(), r.CheckMounted()); err != nil {
-		return err
-	}
-
-	switch {
-	case r.misplacement() != "":
-		return errors.New("etcd's settings do not name the directory with its current data")
-	case d.Missing, d.NoLog, d.ConsistentIndex == 0 && !d.InUse, r.blank(), r.anew() && d.InUse:
-		return fmt.Errorf("etcd would start without its data, which is not in %s", d.Path)
-	case d.ShortLog, !d.InUse && (d.DatabaseError != "" || d.Error != ""):
-		return fmt.Errorf("the data in %s is damaged or unreadable", d.Path)
-	}
-	return nil
-}
-
-// CheckStop returns an error if the node's etcd runs on files that are gone, even without a leader. It may have the only copy.
-func (r *Report) CheckStop() error {
-	d := &r.Data
-	runs := d.InUse || r.etcd().IsKnown()
-	if runs && (d.Missing || d.NoLog || !d.InUse && !r.emptied()) {
-		return fmt.Errorf("etcd runs on files that are not in %s, so a stop or a restart can lose its data", d.Path)
-	}
-	return nil
-}
-
-// CheckEventsStart returns an error if a start of the kubelet or its runtime would start the etcd for events without its data.
-func (r *Report) CheckEventsStart() error {
-	e := r.Events
-	if e == nil || e.Unit != "" || e.HasData || r.whyNoPods() == 0 || r.program(e.Name).isRunning() {
-		return nil
-	}
-	return errors.New("the kubelet would start the etcd for events without its data")
-}
-
 // RunStartsKubelet reports whether a restore or a rejoin has to start the node's kubelet, and whether it also enables it.
 func (r *Report) RunStartsKubelet() (starts, enables bool) {
 	starts = r.hasStaticPods() && r.kubelet().IsAbsent()
 	return starts, starts && r.needsEnabling()
 }
 
-// RunLacksRuntime reports whether a restore or a rejoin needs the node's container runtime, and that is stopped.
-func (r *Report) RunLacksRuntime() bool { return r.hasStaticPods() && r.failure().Runtime.IsStopped() }
+// runLacksRuntime reports whether a restore or a rejoin needs the node's container runtime, and that is stopped.
+func (r *Report) runLacksRuntime() bool { return r.hasStaticPods() && r.failure().Runtime.IsStopped() }
 
 func (r *Report) hasStaticPods() bool {
 	return slices.ContainsFunc(r.Manifests.Components, func(c Component) bool { return c.File != "" && c.Runner().ByKubelet() })
@@ -72,9 +31,6 @@ func (r *Report) hasStaticPods() bool {
 func (r *Report) HasLeftover() bool {
 	return r.Etcd.Runner().ByKubelet() && r.etcd().IsAbsent() && r.whyStopped() == outsideItsPod
 }
-
-// NamesOldData reports whether the settings of the node's etcd name a directory from before its last restore.
-func (n *Node) NamesOldData() bool { return n.Report != nil && n.Report.beforeRestore() }
 
 // LacksOneManifest reports whether a start of the kubelet would end an etcd that runs without a manifest, or would choose
 // among manifests of etcd that differ.
@@ -145,7 +101,7 @@ func (c *ControlPlane) Removable() (nodes []*Node) {
 		notReady := (n.State == NotAsked || n.podless) && !c.readyInKubernetes(n)
 		silent := n.State == Unreached || notReady // Kubernetes reports a machine that is off as ready for almost a minute
 		mayBeGone := silent && !c.Divergent        // its vote may show which data is right
-		if mayBeGone || c.decided.HasOn(n.Name, decision.Remove) {
+		if mayBeGone || c.decided.HasOn(n.Name, decision.Is[decision.RemoveMember]) {
 			nodes = append(nodes, n)
 		}
 	}
@@ -167,15 +123,15 @@ func (c *ControlPlane) UnaskedMayBeGone() []string {
 	return names(unasked)
 }
 
-// SideActions returns the actions of the findings. With a quorum they do not depend on the decision, which may be about a
+// SideSteps returns the steps of the findings. With a quorum they do not depend on the decision, which may be about a
 // member that needs the user.
-func (c *ControlPlane) SideActions() (lists [][]decision.Action) {
+func (c *ControlPlane) SideSteps() (lists [][]decision.Step) {
 	undisputed := c.quorate() && !c.Divergent && c.CheckNotForced() == nil && len(c.Runs) == 0
 	if !undisputed || c.Verdict.State != StateDegraded && c.Verdict.State != StateDown {
 		return nil
 	}
 	for _, f := range c.Findings {
-		lists = append(lists, f.fix().Actions)
+		lists = append(lists, f.steps)
 	}
 	return lists
 }

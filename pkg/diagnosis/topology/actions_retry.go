@@ -19,36 +19,35 @@ var shortage = regexp.MustCompile(`no space left on device|address already in us
 func hasGivenUp(u *symptom.FailedUnit) bool { return u != nil && strings.HasPrefix(u.State, "failed") }
 
 // retryEtcd returns the attempt for an etcd that has failed, if no program would start it soon, and a start may succeed.
-func (n *Node) retryEtcd(why cause) (a advice) {
-	r := n.Report
-	own := r.etcdProgram().facts()
-
+func (r *Report) retryEtcd(why cause) []step {
 	switch {
 	case r.HasLeftover():
-		a.On(decision.EndLeftover, n.Name)
+		return []step{do(decision.EndLeftover{})}
+	case why == programDamaged && r.Etcd.Runner().ByKubelet():
+		return []step{do(decision.PullImage{Component: nodesetup.EtcdComponent})}
 	case why != crashing && why != outOfMemory:
 	case r.failure().DataDenied: // as after a restore by root
-		a.On(decision.GiveData, n.Name)
+		return []step{do(decision.GiveData{})}
 	case r.mayEndForData():
-	case hasGivenUp(own.Unit):
-		a.On(decision.StartEtcd, n.Name)
+	case hasGivenUp(r.etcdProgram().facts().Unit):
+		return []step{do(decision.StartEtcd{})}
 	case r.Etcd.Runner().ByKubelet() && shortage.MatchString(r.lastError()): // the kubelet waits for up to five minutes
-		a.On(decision.RestartKubelet, n.Name)
+		return []step{do(decision.RestartKubelet{})}
 	}
-	return a
+	return nil
 }
 
-// retryKubelet returns the attempt for a kubelet or a runtime that systemd has given up.
-func (n *Node) retryKubelet(why cause) (a advice) {
-	f := n.Report.failure()
-	switch {
+// retryKubelet returns the attempts for a kubelet or a runtime that fails, if recover can remove the cause, or if systemd has given up.
+func (r *Report) retryKubelet(why cause) []step {
+	switch f := r.failure(); {
+	case why == swapIsOn:
+		return []step{do(decision.DisableSwap{})}
 	case why == runtimeCrashing && hasGivenUp(f.Runtime), why == runtimeSilent:
-		a.On(decision.StartRuntime, n.Name)
-		a.On(decision.StartKubelet, n.Name)
+		return []step{do(decision.StartRuntime{}), do(decision.StartKubelet{})}
 	case why == kubeletCrashing && hasGivenUp(f.Kubelet):
-		a.On(decision.StartKubelet, n.Name)
+		return []step{do(decision.StartKubelet{})}
 	}
-	return a
+	return nil
 }
 
 // loadTime is how long after its start it is normal that etcd does not answer.
@@ -64,7 +63,7 @@ func (c *ControlPlane) restartHanging(hanging []*Node) (a advice) {
 		k, known := r.container(nodesetup.EtcdComponent).Get()
 		loading := known && r.startedWithin(k.Started, loadTime)
 		if !loading && r.Etcd.Error == "" && !r.distrusted() && !r.whyStopped().explainsHanging() && !r.IsCutOff() {
-			a.Add(decision.RestartComponent, n.Name, nodesetup.EtcdComponent)
+			a.On(decision.Restart{Component: nodesetup.EtcdComponent}, n.Name)
 		}
 	}
 	return a

@@ -24,12 +24,12 @@ func (c *ControlPlane) fixProblems() *decision.Decision {
 	}
 
 	a := c.fixLinks()
-	if len(a.Actions) == 0 {
+	if len(a.Steps) == 0 {
 		a = c.inSentences(c.fixFindings())
 	}
 	a.Say(c.versionSentences(), summary)
-	if c.isNearlyFull() && a.Only(decision.Save, decision.Defragment) { // no other problem needs the user
-		a.Goal = decision.ToCompact
+	if c.isNearlyFull() && a.Only(decision.Is[decision.Save], decision.Is[decision.Etcdctl]) { // no other problem needs the user
+		a.Steps = c.compaction(false, a.Steps)
 	}
 	if state == StateDown {
 		a.Say(c.neverWritten())
@@ -50,7 +50,7 @@ func (c *ControlPlane) fixLinks() (a advice) {
 		}
 		nodes[f.link] = append(nodes[f.link], c.Node(f.Node))
 
-		if fix := f.fix(); fix.Goal != decision.ToWait {
+		if fix := f.fix(); !fix.Waits() {
 			a.Append(fix)
 		}
 	}
@@ -58,11 +58,11 @@ func (c *ControlPlane) fixLinks() (a advice) {
 	switch {
 	case len(clauses) == 0:
 		return a
-	case len(a.Actions) == 0:
-		a = wait(decision.Watch)
+	case len(a.Steps) == 0:
+		a = taking(watch())
 	default:
-		a.Actions = slices.DeleteFunc(a.Actions, func(action decision.Action) bool { return action.Is(decision.Status) })
-		a.Then(decision.Status)
+		a.Steps = slices.DeleteFunc(a.Steps, decision.Is[decision.Status]) // it would hold back the other nodes
+		a.Add(lookAgain())
 	}
 	for _, text := range clauses {
 		a.Sayf("On %s, %s.", list(nodes[text]), strings.TrimSuffix(text, "."))
@@ -124,16 +124,16 @@ func (c *ControlPlane) withoutProof() (a advice, applies bool) {
 		return c.withoutRead()
 	case len(servers) == 0:
 		a.Say(unproven + ": no control-plane node was asked.")
-		a.Note("add the control-plane nodes to --ssh, then")
+		a.Add(task("add the control-plane nodes to --ssh, then"))
 	default:
 		asked := slices.DeleteFunc(servers, func(n *Node) bool { return n.Report == nil })
 		a.Say(onEach(asked, (*Report).whyNoAnswer)...)
 		a.Say(unproven + ".")
 		for _, n := range asked[:min(len(asked), 1)] {
-			a.Append(byHand(n.Name, n.Report.answerSteps()...))
+			a.Append(forNode(n.Name, n.Report.answerSteps()...))
 		}
 	}
-	a.Then(decision.Status)
+	a.Add(lookAgain())
 	a.OnlyUnproven = true
 	return a, true
 }
@@ -145,7 +145,7 @@ func (c *ControlPlane) withoutRead() (a advice, applies bool) {
 		return a, false
 	}
 	a = showLogs(serving...)
-	a.Then(decision.Status)
+	a.Add(lookAgain())
 	a.Sayf("No member has answered a read through the quorum: %s.", serving[0].Report.Health.ReadError)
 	return a, true
 }
@@ -164,13 +164,13 @@ func (r *Report) whyNoAnswer() string {
 }
 
 // answerSteps returns the steps for the clause of whyNoAnswer.
-func (r *Report) answerSteps() []Step {
+func (r *Report) answerSteps() []step {
 	server := r.program(nodesetup.APIServerComponent)
 	switch s := r.APIServer; {
 	case s.onLoopback():
 		return server.edit("correct --bind-address")
 	case s.ReadyHint != "":
-		return []Step{{Do: DoNote, Arg: "on " + r.Hostname + ": " + s.ReadyHint}}
+		return []step{task("on " + r.Hostname + ": " + s.ReadyHint)}
 	}
 	return commands(r.logs(server.name))
 }

@@ -21,11 +21,11 @@ func (c *ControlPlane) findConfiguredURLs() {
 		return
 	}
 
-	flag := decision.Flag{Component: nodesetup.APIServerComponent, Name: used.flag(), Value: strings.Join(used.urls(), ",")}
+	flag := decision.SetFlag{Component: nodesetup.APIServerComponent, Name: used.flag(), Value: strings.Join(used.urls(), ",")}
 	c.add(Finding{
 		Kind:    staleURL,
 		Message: "for the next upgrade, kubeadm-config has --etcd-servers " + notation.List(k.EtcdServers) + ", but no member listens there",
-		actions: []decision.Action{{Kind: decision.SetFlag, Node: c.apiServers()[0].Name, Arg: flag.Arg()}},
+		steps:   forNode(c.apiServers()[0].Name, do(flag)).Steps,
 	})
 }
 

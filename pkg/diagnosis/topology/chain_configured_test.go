@@ -1,9 +1,9 @@
 package topology_test
 
 import (
-	"slices"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/host/symptom"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
@@ -51,7 +51,7 @@ func TestConfiguredURLs(t *testing.T) {
 		tc.change(input)
 
 		d := newPlane(t, input, topology.Choice{}).Decision()
-		if got := slices.Contains(d.Actions, setFlag("etcd-servers", own)); got != tc.corrected || got && d.State != topology.StateDegraded {
+		if got := (decision.Step{On: "cp1", Do: setFlag("etcd-servers", own)}).IsIn(d.Steps); got != tc.corrected || got && d.State != topology.StateDegraded {
 			t.Errorf("%s: %+v", name, d)
 		}
 	}

@@ -66,14 +66,13 @@ func (c *ControlPlane) brokenEndpoint(r *Report) []problem {
 		p.message = r.whyNoAnswer()
 		p.steps = r.program(nodesetup.APIServerComponent).edit("correct --bind-address")
 	case len(e.Balancers) > 0:
-		var starts []decision.Action
+		var starts []step
 		for _, unit := range e.Balancers {
-			starts = append(starts, decision.Action{Kind: decision.StartUnit, Arg: unit})
+			starts = append(starts, do(decision.StartUnit{Unit: unit}))
 		}
-		p = r.linkFixedBy(e.Balancers[0]+" is not running, and the cluster's endpoint "+e.URL+" does not answer", starts...)
+		p = brokenLink(e.Balancers[0]+" is not running, and the cluster's endpoint "+e.URL+" does not answer", starts...)
 	case r.program(nodesetup.APIServerComponent).hasJustStarted(): // a load balancer needs time to notice that
-		p.steps = []Step{{Do: DoWatch}}
-		p.goal = decision.ToWait
+		p.steps = []step{watch()}
 	default:
 		p.steps = endpointSteps(notation.HostOf(e.URL))
 	}
@@ -81,7 +80,7 @@ func (c *ControlPlane) brokenEndpoint(r *Report) []problem {
 }
 
 // endpointSteps returns the steps for an endpoint that does not answer at a name or an address.
-func endpointSteps(host string) []Step {
+func endpointSteps(host string) []step {
 	const fix = "repair that load balancer or virtual address"
 	if _, err := netip.ParseAddr(host); err == nil {
 		return fixThen("ip route get "+hint.Path(host), fix+", or the network to it")

@@ -46,7 +46,7 @@ func TestEndpointDown(t *testing.T) {
 					}
 				}
 				input.Kubernetes, input.KubernetesErr = nil, fmt.Errorf("list the nodes: %w", tc.err)
-				v := newPlane(t, input, topology.Choice{}).Verdict
+				v := verdictOf(newPlane(t, input, topology.Choice{}))
 				got := fmt.Sprint(v.Message, words(v.Steps))
 				if strings.Contains(got, "its load balancer") != tc.down || strings.Contains(got, "kube-apiserver") {
 					t.Errorf("%v, %s, own hosts %t: %s", tc.err, text, ownHosts, got)

@@ -59,15 +59,11 @@ func (p program) crashesWithoutLog() bool {
 
 func (p program) endsWith(pattern *regexp.Regexp) bool { return pattern.MatchString(p.ending()) }
 
-// replaceEvents returns a problem that a new member ends. The actions after the first remain if that is refused, or does not help.
+// replaceEvents returns a problem that a new member ends.
 func (p program) replaceEvents(message string) []problem {
 	const anew = "fix the error in its log, and start its other members; if they have lost their data, too, stop all members of the etcd " +
-		"for events, move their data away, and start them with --initial-cluster-state=new, which discards the events, then"
-	return []problem{p.linkFixedBy(message,
-		decision.Action{Kind: decision.ReplaceEvents},
-		decision.Action{Kind: decision.ShowLog, Arg: p.name},
-		decision.Action{Kind: decision.Note, Arg: anew},
-	)}
+		"for events, move their data away, and start them with --initial-cluster-state=new, which discards the events"
+	return []problem{brokenLink(message, try(decision.ReplaceEvents{}, fixThen(p.logs(p.name), anew)...))}
 }
 
 // silentEvents returns the problem of an etcd for events that runs and does not serve, unless it may wait for a member that is down.
@@ -84,8 +80,7 @@ func (c *ControlPlane) silentEvents(r *Report) []problem {
 	found := problem{message: "the etcd for events is running, but does not serve: " + r.Events.Link.Error, link: true}
 	found.steps = fixThen(r.logs(p.name), "open its peer port if it cannot reach its other members", p.retry()...)
 	if p.hasJustStarted() {
-		found.steps = []Step{{Do: DoWatch}}
-		found.goal = decision.ToWait
+		found.steps = []step{watch()}
 	}
 	return []problem{found}
 }

@@ -227,7 +227,7 @@ func (p program) blocked(b backend) problem {
 		return found
 	}
 	found.message += "; that etcd is running"
-	found.steps = []Step{{Do: DoNote, Arg: "check the firewalls and the network between " + p.Hostname + " and " + b[0].URL + ", and the log of that etcd, then"}}
+	found.steps = []step{task("check the firewalls and the network between " + p.Hostname + " and " + b[0].URL + ", and the log of that etcd, then")}
 	return found
 }
 
@@ -266,8 +266,8 @@ func (c *ControlPlane) wrongURLs(n *Node, b, wrong backend) problem {
 	}
 
 	kept := slices.DeleteFunc(b.urls(), func(url string) bool { return slices.Contains(wrong.urls(), url) })
-	flag := decision.Flag{Component: nodesetup.APIServerComponent, Name: b.flag(), Value: r.flagWith(b, append(kept, proven...))}
-	return r.linkFixedBy(message, decision.Action{Kind: decision.SetFlag, Arg: flag.Arg()})
+	flag := decision.SetFlag{Component: nodesetup.APIServerComponent, Name: b.flag(), Value: r.flagWith(b, append(kept, proven...))}
+	return brokenLink(message, do(flag))
 }
 
 // provenURLs returns the candidates that have accepted the certificates of a node's API server, and whose members it does not
@@ -382,13 +382,13 @@ func (c *ControlPlane) blockedPeers() (sentences []string) {
 // beginWithNetwork puts blocked connections between the members before the rest of a decision that is for the user.
 func (c *ControlPlane) beginWithNetwork(d decision.Decision) decision.Decision {
 	sentences := c.blockedPeers()
-	if len(sentences) == 0 || d.Goal != decision.ByHand || !d.Only(decision.ShowLog, decision.Watch, decision.Status) {
+	if len(sentences) == 0 || d.Waits() || d.State == StateHealthy || !d.Only(decision.Is[decision.ShowLog], decision.Is[decision.Wait], decision.Is[decision.Status]) {
 		return d
 	}
 
 	d.Advice = saying(append(sentences, c.unlessDamaged("The data is not affected, and a restore does not help."))...)
-	d.Note("open these ports in the firewalls of the nodes and between them, or correct --listen-peer-urls, then")
-	d.Then(decision.Status)
+	d.Add(task("open these ports in the firewalls of the nodes and between them, or correct --listen-peer-urls, then"))
+	d.Add(lookAgain())
 	return d
 }
 

@@ -62,33 +62,35 @@ func (r *Report) hasBadServerCertificate() bool {
 	return slices.ContainsFunc(r.Certificates, func(c Certificate) bool { return c.State == "bad" && strings.HasPrefix(c.Name, "apiserver") })
 }
 
-// problem returns the problem of a component besides the main etcd, with the actions that remove its cause.
+// problem returns the problem of a component besides the main etcd, with the steps that remove its cause.
 func (p program) problem(why cause) problem {
-	message := p.clause(why)
-	action := decision.Action{Kind: decision.FixProgram, Arg: p.name}
+	if why == manifestUnusable && !p.component(p.name).Missing {
+		return p.unusableManifest()
+	}
+	return brokenLink(p.clause(why), p.stepsFor(why)...)
+}
+
+// stepsFor returns the steps that remove a cause of a component besides the main etcd.
+func (p program) stepsFor(why cause) []step {
+	by := p.runner(p.name)
+	var restart decision.Action = decision.RestartKubelet{}
 	switch {
 	case p.needsTime(why):
-		return problem{message: message, steps: []Step{{Do: DoWatch}}, goal: decision.ToWait, link: true}
-	case why == manifestUnusable && p.component(p.name).Missing:
-		action.Kind = decision.RestoreManifest
+		return []step{watch()}
 	case why == manifestUnusable:
-		return p.unusableManifest()
-	case why == programDamaged && p.runner(p.name).ByKubelet():
-		return p.linkFixedBy(message, decision.Action{Kind: decision.PullImage, Arg: p.name}, action)
+		return []step{do(decision.RestoreManifest{Component: p.name})}
+	case why == programDamaged && by.ByKubelet():
+		return []step{try(decision.PullImage{Component: p.name}, p.fix()...)}
 	case why == stoppedByKubelet && p.facts().WrongProbe == "": // its probe may only have failed while etcd was down
-		return p.linkFixedBy(message, decision.Action{Kind: decision.RestartKubelet}, action)
+		return []step{try(restart, p.fix()...)}
 	case why.needsFix():
-	case why == notReady, p.runner(p.name).BySystemd() && p.name != nodesetup.EventsComponent:
-		action.Kind = decision.RestartComponent
-	case p.runner(p.name).BySystemd():
-		action = decision.Action{Kind: decision.StartUnit, Arg: p.component(p.name).Unit}
-	default:
-		action = decision.Action{Kind: decision.RestartKubelet}
+		return append(p.fix(), lookAgain())
+	case why == notReady, by.BySystemd() && p.name != nodesetup.EventsComponent:
+		restart = decision.Restart{Component: p.name}
+	case by.BySystemd():
+		restart = decision.StartUnit{Unit: p.component(p.name).Unit}
 	}
-	if action.Is(decision.RestartComponent, decision.RestartKubelet, decision.StartUnit) {
-		return p.linkFixedBy(message, action, decision.Action{Kind: decision.ShowLog, Arg: p.name}) // in case that does not help
-	}
-	return p.linkFixedBy(message, action)
+	return []step{try(restart, p.showLog(p.name))}
 }
 
 // unusableManifest returns the problem of a component with several manifests, or with one that has a mistake.
@@ -102,11 +104,9 @@ func (p program) unusableManifest() problem {
 	return found
 }
 
-// linkFixedBy returns the problem of a broken link that some actions repair.
-func (r *Report) linkFixedBy(message string, actions ...decision.Action) problem {
-	p := r.fixedBy(message, actions...)
-	p.link = true
-	return p
+// brokenLink returns the problem of a broken link that some steps repair.
+func brokenLink(message string, steps ...step) problem {
+	return problem{message: message, steps: steps, link: true}
 }
 
 // findManifests returns the command that finds the manifests that have a text in their names.

@@ -48,7 +48,7 @@ func failsAt(url, resource string) symptom.Link {
 }
 
 func setFlag(name, value string) decision.Action {
-	return decision.Action{Kind: decision.SetFlag, Node: "cp1", Arg: decision.Flag{Component: server, Name: name, Value: value}.Arg()}
+	return decision.SetFlag{Component: server, Name: name, Value: value}
 }
 
 // TestFirstBrokenLink checks that the verdict begins with the cause, and has no finding for its consequences.
@@ -56,9 +56,7 @@ func TestFirstBrokenLink(t *testing.T) {
 	t.Parallel()
 	const own, events = "https://127.0.0.1:2379", "https://10.0.0.1:2381"
 	noEtcd := exits(255, "error creating storage factory: context deadline exceeded", symptom.ProgramFailure{})
-	on := func(kind decision.Kind, arg string) decision.Action {
-		return decision.Action{Kind: kind, Node: "cp1", Arg: arg}
-	}
+
 	links := func(all ...symptom.Link) func(*topology.Report) {
 		return func(r *topology.Report) { r.APIServer.Links = all }
 	}
@@ -76,7 +74,7 @@ func TestFirstBrokenLink(t *testing.T) {
 	for name, tc := range map[string]struct {
 		changes changes
 		cause   string
-		first   decision.Action // only its kind counts if it has no node
+		first   decision.Action // only its type counts if it is for a person
 	}{
 		"an old address": {
 			changes{noEtcd, links(failsAt("https://10.0.0.9:2379", "")), tried(symptom.Link{URL: own, ClusterID: "c1", OwnData: true})},
@@ -85,76 +83,76 @@ func TestFirstBrokenLink(t *testing.T) {
 		"the etcd has other data": {
 			changes{noEtcd, links(failsAt("https://10.0.0.9:2379", "")), tried(symptom.Link{URL: own, ClusterID: "c1"})},
 			"etcd listens at " + own,
-			decision.Action{Kind: decision.Command},
+			decision.Manual{},
 		},
 		"the etcd rejects the certificate": {
 			changes{noEtcd, links(failsAt("https://10.0.0.9:2379", "")), tried(symptom.Link{URL: own, Error: "bad certificate", TLS: true})},
 			"--etcd-servers",
-			decision.Action{Kind: decision.Command},
+			decision.Manual{},
 		},
-		"a firewall": {changes{noEtcd, links(failsAt(own, ""))}, "that etcd is running", decision.Action{Kind: decision.Note}},
+		"a firewall": {changes{noEtcd, links(failsAt(own, ""))}, "that etcd is running", decision.Task{}},
 		"another port for events": {
 			changes{noEtcd, withEvents("running", true), links(symptom.Link{URL: own}, failsAt("https://10.0.0.1:2383", "/events")), tried(symptom.Link{URL: events, ClusterID: "e1"})},
 			"the etcd for events", setFlag("etcd-servers-overrides", "/events#"+events),
 		},
 		"a stopped etcd for events": {
 			changes{noEtcd, withEvents("exited", true), links(symptom.Link{URL: own}, failsAt(events, "/events"))},
-			"etcd-events is not running", on(decision.StartUnit, "etcd-events.service"),
+			"etcd-events is not running", decision.StartUnit{Unit: "etcd-events.service"},
 		},
 		"events without data": {
 			changes{noEtcd, withEvents("exited", false), links(symptom.Link{URL: own}, failsAt(events, "/events"))},
-			"the etcd for events has no data", on(decision.ReplaceEvents, ""),
+			"the etcd for events has no data", decision.ReplaceEvents{},
 		},
 		"events with lost writes": {
 			changes{noEtcd, withEvents("exited", true), links(symptom.Link{URL: own}, failsAt(events, "/events")), func(r *topology.Report) {
 				r.Events.Container.LastWords = "panic: tocommit(9) is out of range"
 			}},
-			"cannot continue with its data", on(decision.ReplaceEvents, ""),
+			"cannot continue with its data", decision.ReplaceEvents{},
 		},
 		"events without a log": {
 			changes{noEtcd, withEvents("exited", true), links(symptom.Link{URL: own}, failsAt(events, "/events")), func(r *topology.Report) {
 				r.Events.Container.Restarts, r.Events.Container.ExitCode = 3, 2
 			}},
-			"etcd-events is crash-looping: exit code 2", on(decision.ReplaceEvents, ""),
+			"etcd-events is crash-looping: exit code 2", decision.ReplaceEvents{},
 		},
 		"events without a vote": {
 			changes{noEtcd, withEvents("running", true), links(symptom.Link{URL: own}, failsAt(events, "/events")), func(r *topology.Report) {
 				r.Events.Link = symptom.Link{ClusterID: "e1", Learner: true, Error: "it has no leader"}
 			}},
-			"has no vote", on(decision.ReplaceEvents, ""),
+			"has no vote", decision.ReplaceEvents{},
 		},
 		"events that hang": {
 			changes{noEtcd, withEvents("running", true), links(symptom.Link{URL: own}, failsAt(events, "/events")), func(r *topology.Report) {
 				r.Events.Link = failsAt(events, "")
 			}},
 			"the etcd for events is running, but does not serve",
-			decision.Action{Kind: decision.Command},
+			decision.Manual{},
 		},
 		"another cluster": {
 			changes{links(symptom.Link{URL: "https://10.0.0.9:2379", ClusterID: "c9"})},
 			"it belongs to cluster c9",
-			decision.Action{Kind: decision.Command},
+			decision.Manual{},
 		},
 		"another machine at the old address": {
 			changes{noEtcd, links(symptom.Link{URL: "https://10.0.0.9:2379", Error: "unknown authority", TLS: true}), tried(symptom.Link{URL: own, ClusterID: "c1", OwnData: true})},
 			"unknown authority", setFlag("etcd-servers", own),
 		},
-		"etcd is back":   {changes{noEtcd, links(symptom.Link{URL: own})}, "has not recovered yet", on(decision.RestartKubelet, "")},
-		"a typo":         {changes{exits(1, "Error: unknown flag: --audit", symptom.ProgramFailure{})}, "unknown flag: --audit", on(decision.FixProgram, server)},
-		"no volume":      {changes{exits(1, "open /etc/a: no such file", symptom.ProgramFailure{NotMounted: []string{"/etc/a"}})}, "/etc/a, which is in no volume", on(decision.FixProgram, server)},
-		"a wrong probe":  {changes{exits(137, "", symptom.ProgramFailure{WrongProbe: "its probe asks port 1"})}, "because its probe asks port 1", on(decision.FixProgram, server)},
-		"a damaged file": {changes{exits(139, "", symptom.ProgramFailure{})}, "SIGSEGV", on(decision.PullImage, server)},
-		"no kubelet":     {changes{noEtcd, topologytest.NoKubelet}, "the kubelet is not running", on(decision.StartKubelet, "")},
+		"etcd is back":   {changes{noEtcd, links(symptom.Link{URL: own})}, "has not recovered yet", decision.RestartKubelet{}},
+		"a typo":         {changes{exits(1, "Error: unknown flag: --audit", symptom.ProgramFailure{})}, "unknown flag: --audit", decision.Manual{}},
+		"no volume":      {changes{exits(1, "open /etc/a: no such file", symptom.ProgramFailure{NotMounted: []string{"/etc/a"}})}, "/etc/a, which is in no volume", decision.Manual{}},
+		"a wrong probe":  {changes{exits(137, "", symptom.ProgramFailure{WrongProbe: "its probe asks port 1"})}, "because its probe asks port 1", decision.Manual{}},
+		"a damaged file": {changes{exits(139, "", symptom.ProgramFailure{})}, "SIGSEGV", decision.PullImage{Component: server}},
+		"no kubelet":     {changes{noEtcd, topologytest.NoKubelet}, "the kubelet is not running", decision.StartKubelet{}},
 		"swap": {
 			changes{noEtcd, topologytest.NoKubelet, func(r *topology.Report) { r.Failure.KubeletErrors = []string{"running with swap on is not supported"} }},
-			"swap is on", on(decision.DisableSwap, ""),
+			"swap is on", decision.DisableSwap{},
 		},
 		"no load balancer": {
 			changes{func(r *topology.Report) {
 				r.APIServer.Ready = new(true)
 				r.APIServer.Endpoint = &symptom.Endpoint{URL: "https://10.0.0.100:8443", Error: "refused", Balancers: []string{"haproxy.service"}}
 			}},
-			"haproxy.service is not running", on(decision.StartUnit, "haproxy.service"),
+			"haproxy.service is not running", decision.StartUnit{Unit: "haproxy.service"},
 		},
 	} {
 		input := silent("cp1")
@@ -164,11 +162,9 @@ func TestFirstBrokenLink(t *testing.T) {
 
 		c := newPlane(t, input, topology.Choice{})
 		d := c.Decision()
-		first := d.Actions[0]
-		if tc.first.Node == "" {
-			first = decision.Action{Kind: first.Kind}
-		}
-		if !strings.Contains(d.Reasons[0], tc.cause) || first != tc.first || len(c.Findings) != 1 || len(c.Unquoted()) != 0 || d.State == topology.StateHealthy {
+		first := d.Steps[0]
+		isExpected := first.Same(decision.Step{On: "cp1", Do: tc.first}) || first.IsManual() && first.Do.Traits() == tc.first.Traits()
+		if !strings.Contains(d.Reasons[0], tc.cause) || !isExpected || len(c.Findings) != 1 || len(c.Unquoted()) != 0 || d.State == topology.StateHealthy {
 			t.Errorf("%s: %+v\n%+v", name, d, c.Findings)
 		}
 	}
@@ -195,13 +191,13 @@ func TestOneWrongURL(t *testing.T) {
 		tried = append(tried, symptom.Link{URL: url, ClusterID: "c1", MemberID: fmt.Sprint("a", i+1), OwnData: true})
 	}
 	d := plane(silent("cp1", "cp2", "cp3"), tried...).Decision()
-	if want := setFlag("etcd-servers", clientURL(0)+","+clientURL(1)+","+clientURL(2)); d.State != topology.StateDegraded || d.Actions[0] != want {
+	if want := setFlag("etcd-servers", clientURL(0)+","+clientURL(1)+","+clientURL(2)); d.State != topology.StateDegraded || d.Steps[0].Do != want {
 		t.Errorf("replaced: %+v", d)
 	}
 
 	input := silent("cp1", "cp2", "cp3")
 	topologytest.Stopped(input.Answers[2].Report, 4, 900)
-	if down := plane(input, tried...); down.Decision().Has(decision.SetFlag) || len(down.Untried(down.Node("cp1"))) > 0 {
+	if down := plane(input, tried...); down.Decision().Has(decision.Is[decision.SetFlag]) || len(down.Untried(down.Node("cp1"))) > 0 {
 		t.Errorf("the URL may be another name of a member that is down: %+v", down.Decision())
 	}
 }
@@ -238,7 +234,7 @@ func TestHealthyNeedsAProof(t *testing.T) {
 		for _, change := range tc.changes {
 			change(&input)
 		}
-		if d := newPlane(t, input, topology.Choice{}).Decision(); d.State != tc.state || (d.Goal == decision.NoChange) != (tc.state == topology.StateHealthy) {
+		if d := newPlane(t, input, topology.Choice{}).Decision(); d.State != tc.state || d.Only(decision.Is[decision.Save]) != (tc.state == topology.StateHealthy) {
 			t.Errorf("%s: %+v", name, d)
 		}
 	}
@@ -302,7 +298,7 @@ func TestCauseWithoutKubelet(t *testing.T) {
 		tc.runner(&input)
 		input.Answers[0].Report.Failure = &tc.failure
 		d := newPlane(t, input, topology.Choice{}).Decision()
-		if !strings.Contains(d.Reasons[0], tc.cause) || d.Has(decision.Plan) {
+		if !strings.Contains(d.Reasons[0], tc.cause) || d.Has(decision.Is[decision.Plan]) {
 			t.Errorf("%s: %+v", tc.cause, d)
 		}
 	}

@@ -42,8 +42,7 @@ func (c *ControlPlane) clearLearner(n *Node) (a advice) {
 		return a
 	}
 
-	a.Note("unless " + n.Name + " is just joining")
-	a.Append(removeMembers(n))
+	a.OnlyIf("unless "+n.Name+" is just joining", removeMembers(n))
 	if c.onOwnHost(n) {
 		a.Say("Remove it.")
 	} else {

@@ -26,7 +26,7 @@ func (c *ControlPlane) replaceAhead() advice {
 	a.Sayf("The leader is missing writes from %s: a majority of the members has reverted to older data.", list(ahead))
 
 	if best.State == Serving { // rejoin refuses such a member
-		a.Append(restoreFrom(best))
+		a.Append(c.restoreFrom(best))
 		a.Sayf("Save the data of %s, and restore it. To give up these writes instead, remove the member, and let it rejoin.", best.Name)
 		return a
 	}
@@ -37,7 +37,7 @@ func (c *ControlPlane) replaceAhead() advice {
 		return a
 	}
 
-	a.Append(saveFirst(best), c.completeQuorum(ahead), c.rejoin(ahead...))
+	a.Append(saveFirst(best), c.completeQuorum(ahead, (*Report).start), c.rejoin(ahead...))
 	a.Say(restoreOrRejoin)
 	return a
 }
@@ -45,15 +45,15 @@ func (c *ControlPlane) replaceAhead() advice {
 // stopBeforeSaving returns the advice that stops a hanging etcd. It locks its data, and the leader may overwrite that.
 func (c *ControlPlane) stopBeforeSaving(n *Node) (a advice) {
 	if n.State == Hanging && !c.inPods() {
-		a.On(decision.StopEtcd, n.Name)
+		return n.stopByHand()
 	}
 	return a
 }
 
 // restoreFrom returns the advice to restore the data of a node. Only the user can choose that, because other members serve.
-func restoreFrom(n *Node) (a advice) {
-	a.On(decision.Save, n.Name)
-	a.Then(decision.Plan)
+func (c *ControlPlane) restoreFrom(n *Node) (a advice) {
+	a.On(decision.Save{}, n.Name)
+	a.Append(c.plan("", StateDegraded, a))
 	return a
 }
 
@@ -71,24 +71,25 @@ func (r *Report) followsRestore() bool {
 
 // saveOrGiveUp returns the advice for nodes that have the only copy of some writes. best has the most writes.
 func (c *ControlPlane) saveOrGiveUp(best *Node, all []*Node) advice {
-	a := restoreFrom(best)
+	a := c.restoreFrom(best)
 	a.Sayf("Save the data of %s first.", best.Name)
 
-	a.Note("only to give up the writes of " + list(all) + " instead")
-	a.Append(c.completeQuorum(all), c.rejoinAs(decision.GiveUp, all))
+	giveUp := c.completeQuorum(all, (*Report).startByHand)
+	giveUp.Append(c.giveUp(all...))
+	a.OnlyIf("only to give up the writes of "+list(all)+" instead", giveUp)
 	a.Say(restoreOrRejoin)
 	return a
 }
 
 // completeQuorum returns the advice that gives the other members the quorum which a rejoin of these nodes needs.
-func (c *ControlPlane) completeQuorum(rejoining []*Node) (a advice) {
+func (c *ControlPlane) completeQuorum(rejoining []*Node, start func(*Report) []step) (a advice) {
 	if c.Verdict.Serving >= c.Verdict.Quorum {
 		return a
 	}
 
 	for _, n := range c.keptIn(Stopped) {
 		if !slices.Contains(rejoining, n) && !n.Report.cleared() {
-			a.Append(start(n))
+			a.Append(forNode(n.Name, start(n.Report)...))
 			a.Sayf("Start etcd on %s.", n.Name)
 		}
 	}

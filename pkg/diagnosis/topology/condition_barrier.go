@@ -32,11 +32,11 @@ func (r *Report) atBarrier() string {
 }
 
 // correctPath returns the step that corrects the directory in etcd's manifest or unit.
-func (r *Report) correctPath() Step {
+func (r *Report) correctPath() step {
 	if r.Data.MovedTo != "" && (r.Etcd.Runner().HasManifest() || r.Data.Barrier == "") {
-		return Step{Do: DoFixPaths}
+		return do(decision.FixPaths{})
 	}
-	return Step{Do: DoOn, Arg: r.etcdProgram().show()}
+	return do(decision.Shell{Command: r.etcdProgram().show()})
 }
 
 // noBarrier returns a problem if etcd could start at a path that it had before a run.
@@ -47,8 +47,7 @@ func (r *Report) noBarrier() []problem {
 	return []problem{{
 		message: fmt.Sprintf("there is no barrier at %s, where etcd had its data before: if a tool sets that path again, etcd starts with old data or none",
 			notation.List(r.Data.NoBarrier)),
-		steps: []Step{{Do: DoFixPaths}},
-		goal:  decision.ToFixPaths,
+		steps: []step{do(decision.FixPaths{})},
 	}}
 }
 
@@ -60,7 +59,6 @@ func (r *Report) staleFiles() []problem {
 	return []problem{{
 		message: fmt.Sprintf("a backup job that copies %s gets old data: files that it saves in etcd's pod are now in %s",
 			notation.Some(r.Data.StaleFiles, 3), r.Data.Path),
-		steps: []Step{{Do: DoFixPaths}},
-		goal:  decision.ToFixPaths,
+		steps: []step{do(decision.FixPaths{})},
 	}}
 }

@@ -3,7 +3,9 @@ package topology
 import (
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
@@ -93,17 +95,15 @@ func (n *Node) justRestoredAlone() bool {
 	return n.Report != nil && n.Report.solitary() && n.Report.justRestored()
 }
 
-// askForPeers returns the condition for starting a member, if a restore has just made each known node a cluster of its own. Their
-// flags do not name the members that have joined later.
-func (c *ControlPlane) askForPeers() (a advice) {
+// conditionForStart returns the condition for starting a member, if a restore has just made each known node a cluster of its own.
+// Their flags do not name the members that have joined later. Otherwise it returns "".
+func (c *ControlPlane) conditionForStart() string {
 	knowsPast := slices.ContainsFunc(c.Nodes, func(n Node) bool { return !n.justRestoredAlone() || n.restored() != nil })
-	if knowsPast || c.inPods() {
-		return a
+	startsAnyway := len(c.reporting((*Report).beginning)) >= len(c.Nodes)
+	if knowsPast || startsAnyway || c.inPods() {
+		return ""
 	}
-	if len(c.reporting((*Report).beginning)) < len(c.Nodes) { // otherwise etcd starts without the user
-		a.Note("only if there were no members apart from " + notation.List(c.names()) + "; otherwise add their hosts with --ssh")
-	}
-	return a
+	return "only if there were no members apart from " + notation.List(c.names()) + "; otherwise add their hosts with --ssh"
 }
 
 // onlyInFlags returns the former peers of solitary members that were not asked, if such a member is to stay. It may have its old
@@ -185,44 +185,63 @@ func (c *ControlPlane) servesWithoutHidden() bool {
 	return c.quorate() && len(c.hiddenNodes(true)) == 0
 }
 
-// moveSolitaryAside returns the advice that has to precede a restore if nodes stand apart, with a clause. Such a node can keep its
+// solitaryInTheWay returns the nodes that stand apart, and whose data has to move before a restore. Such a node can keep its
 // data if the restore replaces all clusters, unless its kubelet has to be started for that: it would start a second cluster (I6).
-func (c *ControlPlane) moveSolitaryAside() (a advice) {
-	nodes := slices.DeleteFunc(c.reporting(c.standsApart), func(n *Node) bool {
+func (c *ControlPlane) solitaryInTheWay() []*Node {
+	return slices.DeleteFunc(c.reporting(c.standsApart), func(n *Node) bool {
 		needsKubelet := n.Report.Etcd.Runner().ByKubelet() && !n.Report.Kubelet.Running
-		return c.restoresTogether(n) && !needsKubelet
+		return c.inPods() || c.restoresTogether(n) && !needsKubelet
 	})
-	if len(nodes) == 0 || c.inPods() {
-		return a
-	}
+}
 
+// moveAllAside returns the advice that leaves nodes without data. A person has to do that unless the restore is certain.
+func moveAllAside(nodes []*Node, isCertain bool) (a advice) {
 	for _, n := range nodes {
-		a.Append(n.moveAside())
+		if isCertain {
+			a.Append(n.moveAside())
+			continue
+		}
+		a.Append(forNode(n.Name, task("on "+n.Name+", stop etcd, keep it from starting, and move the data out of "+n.Report.Data.Path+", then")))
 	}
-	a.Then(decision.Status)
-	a.Sayf("before a restore, move the data of %s aside, because etcd would serve it as a separate cluster", list(nodes))
+	a.Add(lookAgain())
 	return a
 }
 
 // moveAside returns the advice that leaves a node without data.
 func (n *Node) moveAside() (a advice) {
 	if n.Report.Data.InUse || n.Report.lastError() != "" { // it may be crash-looping
-		a.On(decision.StopEtcd, n.Name)
+		a.On(decision.StopEtcd{}, n.Name)
 	}
-	a.On(decision.MoveAside, n.Name)
+	a.On(decision.MoveAside{}, n.Name)
 	return a
 }
 
-// publishPeerURL returns the advice that gives the only member its real peer URL. etcdutl stores http://localhost:2380 by default,
-// at which a new member cannot reach it.
-func (c *ControlPlane) publishPeerURL() (a advice) {
+// unpublished returns the only member if it has to publish its real peer URL before another one can join. etcdutl stores
+// http://localhost:2380 by default.
+func (c *ControlPlane) unpublished() []*Node {
 	if !c.storesNames() { // the database would not show the new URL, so rejoin asks the member
-		return a
+		return nil
 	}
-	for _, n := range c.votersIn(Serving) {
-		if n.Report.solitary() && !slices.Equal(n.Report.Data.Members[0].PeerURLs, n.Member.PeerURLs) {
-			a.On(decision.PublishPeerURL, n.Name)
-		}
+	return only(c.votersIn(Serving), func(n *Node) bool {
+		return n.Report.solitary() && !slices.Equal(n.Report.Data.Members[0].PeerURLs, n.Member.PeerURLs)
+	})
+}
+
+// publishPeerURL returns the advice that gives the only member its real peer URL.
+func (c *ControlPlane) publishPeerURL() (a advice) {
+	if c.inPods() {
+		return c.publishByHand()
+	}
+	a.On(decision.PublishPeerURL{}, names(c.unpublished())...)
+	return a
+}
+
+// publishByHand is publishPeerURL for a person.
+func (c *ControlPlane) publishByHand() (a advice) {
+	for _, n := range c.unpublished() {
+		args := "member update " + hint.Path(n.Member.ID) + " --peer-urls " + hint.Path(strings.Join(n.Member.PeerURLs, ","))
+		a.On(decision.Etcdctl{Args: args}, n.Name)
+		a.Add(lookAgain())
 	}
 	return a
 }

@@ -86,8 +86,8 @@ func (r *Report) certificateProblems() (all []problem) {
 		return []problem{{message: r.expiredClause(old), steps: r.renewal(), sentence: true}}
 	case len(old) > 1:
 		steps := r.renewals(old)
-		if steps[len(steps)-1].Do == DoNote {
-			steps = append(steps, Step{Do: DoStatus})
+		if decision.Is[decision.Task](steps[len(steps)-1]) {
+			steps = append(steps, lookAgain())
 		}
 		return []problem{{message: r.expiredClause(old), steps: steps, sentence: true}}
 	}
@@ -127,13 +127,13 @@ func (r *Report) canSign(c Certificate) bool { return slices.Contains(r.Repairs.
 // starts before a quorum has new certificates.
 func (c *ControlPlane) renewals() (a advice) {
 	nodes := slices.DeleteFunc(c.reporting((*Report).hasRenewable), func(n *Node) bool { return !c.canRenew(n) })
-	a.On(decision.RenewCertificates, names(nodes)...)
-	for _, n := range nodes {
-		a.Append(n.rereadCertificates())
+	a.On(decision.RenewCertificates{}, names(nodes)...)
+	if i := slices.IndexFunc(nodes, func(n *Node) bool { return slices.Contains(n.Report.Repairs.Due, "admin.conf") }); i >= 0 {
+		a.Steps[i].Afterwards = "on other machines, replace the copies of " + nodesetup.AdminConfig + " by the new one from " + nodes[i].Name
 	}
 
-	if at := slices.IndexFunc(nodes, func(n *Node) bool { return slices.Contains(n.Report.Repairs.Due, "admin.conf") }); at >= 0 {
-		a.Add(decision.Afterwards, "", "on other machines, replace the copies of "+nodesetup.AdminConfig+" by the new one from "+nodes[at].Name)
+	for _, n := range nodes {
+		a.Append(n.rereadCertificates())
 	}
 	return a
 }
@@ -143,14 +143,14 @@ func (c *ControlPlane) renewals() (a advice) {
 func (n *Node) rereadCertificates() (a advice) {
 	r := n.Report
 	if !r.Bare() {
-		a.On(decision.RestartKubelet, n.Name)
+		a.On(decision.RestartKubelet{}, n.Name)
 	}
 
 	staysExpired := func(c Certificate) bool { return strings.HasPrefix(c.Name, "apiserver") && !r.canSign(c) }
 	for _, name := range nodesetup.ClientComponents() {
 		keepsRunning := name == nodesetup.APIServerComponent && slices.ContainsFunc(r.old(), staysExpired)
 		if k := r.component(name); (k.File != "" || k.Unit != "") && !keepsRunning && r.renewalConcerns(name) {
-			a.Add(decision.RestartComponent, n.Name, name)
+			a.On(decision.Restart{Component: name}, n.Name)
 		}
 	}
 	return a
@@ -170,7 +170,7 @@ func (r *Report) renewalConcerns(component string) bool {
 func (r *Report) unrestarted() (all []problem) {
 	for _, name := range r.Repairs.Unrestarted {
 		message := "the API server refuses " + name + ", which has not been restarted since its kubeconfig changed"
-		all = append(all, r.fixedBy(message, decision.Action{Kind: decision.RestartComponent, Arg: name}))
+		all = append(all, fixedBy(message, do(decision.Restart{Component: name})))
 	}
 	return all
 }

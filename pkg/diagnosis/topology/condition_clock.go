@@ -43,13 +43,14 @@ func (c *ControlPlane) wrongClock() *decision.Decision {
 		return nil
 	}
 
-	var a advice
-	a.Note("if your own clock is right")
+	var set advice
 	for _, n := range nodes {
-		a.Append(byHand(n.Name, c.clockProblem(n.Report).steps...), byHand(n.Name, n.Report.restart()...))
+		set.Append(forNode(n.Name, c.clockProblem(n.Report).steps...), forNode(n.Name, n.Report.restart()...))
 	}
-	a.Note("repair the time synchronization there, then")
-	a.Then(decision.Status)
+	set.Add(task("repair the time synchronization there, then"), lookAgain())
+
+	var a advice
+	a.OnlyIf("if your own clock is right", set)
 
 	a.Sayf("The certificates on %s are not valid according to the local clock: on %s, %s.", list(nodes), nodes[0].Name, c.clockProblem(nodes[0].Report).message)
 	a.Say("Set the clock that is wrong, and keep the certificates and the data.")
@@ -78,9 +79,9 @@ func (r *Report) prematureProblem() problem {
 	all := r.premature()
 	last := slices.MaxFunc(all, func(a, b Certificate) int { return a.ValidFrom.Compare(*b.ValidFrom) })
 	const otherwise = "set the clock if it is wrong; otherwise"
-	steps := append([]Step{{Do: DoNote, Arg: otherwise}}, r.renewalOf(all)...)
+	steps := []step{onlyIf(otherwise, r.renewalOf(all)...)}
 	if slices.ContainsFunc(all, func(c Certificate) bool { return c.Renew == "" }) {
-		steps = append([]Step{{Do: DoNote, Arg: otherwise + " wait until that time, or replace the certificates and any CA that is not valid yet, then"}}, r.restart()...)
+		steps = append([]step{task(otherwise + " wait until that time, or replace the certificates and any CA that is not valid yet, then")}, r.restart()...)
 	}
 	return problem{
 		message: fmt.Sprintf("the certificate %s is not valid before %s, and the clock shows %s", last.Name, formatMinute(*last.ValidFrom), formatMinute(r.Time)),
@@ -99,9 +100,9 @@ func (c *ControlPlane) notValidYet() *decision.Decision {
 
 	a := c.renewals()
 	for _, n := range slices.DeleteFunc(slices.Clone(nodes), c.canRenew) {
-		a.Append(byHand(n.Name, n.Report.prematureProblem().steps...))
+		a.Append(forNode(n.Name, n.Report.prematureProblem().steps...))
 	}
-	a.Then(decision.Status)
+	a.Add(lookAgain())
 	a.Sayf("Clients do not trust the etcd on %s: %s.%s", list(nodes), nodes[0].Report.prematureProblem().message, prematureAdvice+c.unlessDamaged(noRestoreHelps))
 	return a.In(c.stateWithout(nodes))
 }

@@ -38,12 +38,14 @@ func (c *ControlPlane) comeBack() comeback {
 	case len(unstarted) > 0 && len(stopped)+len(unstarted) >= missing:
 		a.Append(start(stopped...), c.startFirst(unstarted))
 	case len(stopped) > 0 && len(c.unreached()) > 0:
-		a.Append(c.stopBlankVoters(), start(stopped...))
+		a = stopBefore(c.blankVoters(), start(stopped...))
 		a.Say(stoppedClauses(stopped)...)
 	case len(stripped) > 0 && len(stopped)+len(stripped) >= missing:
 		a = start(stopped...)
-		a.On(decision.FindFiles, names(stripped)...)
-		a.Then(decision.Status)
+		for _, n := range stripped {
+			a.Append(n.findFiles())
+		}
+		a.Add(lookAgain())
 		a.Say(stoppedClauses(stopped)...)
 		a.Sayf("etcd cannot start on %s without the files in %s", list(stripped), nodesetup.KubernetesDir)
 	default:
@@ -54,11 +56,7 @@ func (c *ControlPlane) comeBack() comeback {
 
 // startQuorum returns the way back if the stopped members complete a quorum.
 func (c *ControlPlane) startQuorum(stopped []*Node) comeback {
-	a := c.askForPeers()
-	if !c.endAlike(stopped) { // the first one that starts can be elected with the vote of a member without data
-		a.Append(c.stopBlankVoters())
-	}
-	a.Append(start(stopped...), wait(decision.Status))
+	a := c.startAll(stopped)
 	a.Say(stoppedClauses(stopped)...)
 
 	doubt := c.doubtAbout(stopped)
@@ -88,6 +86,26 @@ func (c *ControlPlane) startQuorum(stopped []*Node) comeback {
 		a.Say(data + ", so no restore is needed")
 	}
 	return comeback{advice: a, possible: true, sure: sure}
+}
+
+// startAll returns the steps that start the stopped members of a quorum.
+func (c *ControlPlane) startAll(stopped []*Node) (a advice) {
+	if condition := c.conditionForStart(); condition != "" {
+		var starts advice
+		for _, n := range stopped {
+			starts.Append(forNode(n.Name, n.Report.startByHand()...))
+		}
+		starts.Add(lookAgain())
+		a.OnlyIf(condition, starts)
+		return a
+	}
+
+	a = start(stopped...)
+	a.Then(decision.Wait{})
+	if c.endAlike(stopped) {
+		return a
+	}
+	return stopBefore(c.blankVoters(), a) // the first one that starts can be elected with the vote of a member without data
 }
 
 // mayBeAboutData continues the clause that the data of stopped members is intact.
@@ -139,14 +157,10 @@ func (c *ControlPlane) dataBeyond(revision int64) (source string, higher int64) 
 	return "", 0
 }
 
-// stopBlankVoters returns the advice that keeps members without data from electing a leader that lacks the last writes.
-func (c *ControlPlane) stopBlankVoters() (a advice) {
-	for _, n := range c.votersIn(NoData) {
-		r := n.Report
+// blankVoters returns the members without data that may elect a leader which lacks the last writes.
+func (c *ControlPlane) blankVoters() []*Node {
+	return reportingIn(c.votersIn(NoData), func(r *Report) bool {
 		mayVote := r.Data.InUse || r.lastError() != ""
-		if r.waitsForData() && mayVote && !c.inPods() {
-			a.On(decision.StopEtcd, n.Name)
-		}
-	}
-	return a
+		return r.waitsForData() && mayVote && !c.inPods()
+	})
 }

@@ -58,17 +58,15 @@ func (c *ControlPlane) nameTaken() *decision.Decision {
 
 	var a advice
 	a.Sayf("%s has started with a copy of the data of %s, and has replaced its name in the member list.", by.Name, member.Name)
-	if by.State == Foreign {
-		a.On(decision.StopEtcd, by.Name)
-	}
+	running := only([]*Node{by}, func(n *Node) bool { return n.State == Foreign })
 
 	r := member.Report
 	switch {
 	case c.hidden(member):
 		a.Append(c.findOut([]*Node{member}))
-		return a.In(StateDegraded)
+		return stopBefore(running, a).In(StateDegraded)
 	case member.State.up():
-		a.Add(decision.RestartComponent, member.Name, nodesetup.EtcdComponent)
+		a.On(decision.Restart{Component: nodesetup.EtcdComponent}, member.Name)
 		a.Sayf("Restart etcd on %s while that copy is stopped. The cluster may pause for some seconds.", member.Name)
 	case member.State == Stopped && !r.rejected() && !r.wentBack():
 		a.Append(start(member))
@@ -77,6 +75,6 @@ func (c *ControlPlane) nameTaken() *decision.Decision {
 		a.Append(removeMembers(member))
 		a.Say("Remove that member, so that both nodes can rejoin.")
 	}
-	a.Append(wait(decision.Status))
-	return a.In(StateDegraded)
+	a.Then(decision.Wait{})
+	return stopBefore(running, a).In(StateDegraded)
 }

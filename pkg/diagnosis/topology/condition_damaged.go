@@ -68,20 +68,6 @@ func (c *ControlPlane) salvageable(r *Report) bool {
 	return r.Data.repairable() || reached || c.baseNode(r) != ""
 }
 
-// stopRestarts returns the step that keeps a crashing etcd from starting, if it needs one. Each start can overwrite
-// pages that a repair needs.
-func (r *Report) stopRestarts(node string) []Step {
-	by := r.Etcd.Runner()
-	switch {
-	case by.ByController():
-		return []Step{{Do: DoStop}}
-	case !r.isRestarted():
-		return nil
-	default:
-		return []Step{{DoOn, node, cmp.Or(by.Command(nodesetup.Stop), nodesetup.StopKubelet)}}
-	}
-}
-
 const restartsHarm = "each restart of etcd can overwrite data that a repair needs"
 
 // behindDamaged reports whether the best member runs, and a log next to a damaged database may have later writes. save
@@ -92,28 +78,24 @@ func (c *ControlPlane) behindDamaged(s *Salvage) bool {
 	})
 }
 
-// protect returns the advice that stops the restarts on all damaged databases if a salvage uses one, with a clause. s may be nil.
-func (c *ControlPlane) protect(s *Salvage) (a advice) {
-	if s == nil {
-		return a
-	}
-	if !s.Damaged && !c.behindDamaged(s) {
-		return a
+// protect returns the steps that stop the restarts on all damaged databases if a salvage uses one. Each start can overwrite
+// pages that a repair needs. s may be nil.
+func (c *ControlPlane) protect(s *Salvage) (steps []step) {
+	if s == nil || !s.Damaged && !c.behindDamaged(s) {
+		return nil
 	}
 
 	for _, n := range c.votersIn(Damaged) {
-		if n.Report.Data.Remains == nil || !n.Report.isRestarted() {
-			continue
-		}
-		a.On(decision.StopRestarts, n.Name)
-		if c.inPods() { // that stops all pods
-			break
+		switch r := n.Report; {
+		case r.Data.Remains == nil || !r.isRestarted():
+		case c.inPods():
+			return []step{do(decision.StopPods{})}
+		default:
+			stop := cmp.Or(r.Etcd.Runner().Command(nodesetup.Stop), nodesetup.StopKubelet)
+			steps = append(steps, step{On: n.Name, Do: decision.Urgent{Command: stop}})
 		}
 	}
-	if len(a.Actions) > 0 {
-		a.Say(restartsHarm)
-	}
-	return a
+	return steps
 }
 
 // isRestarted reports whether a program may start etcd again after it has ended.

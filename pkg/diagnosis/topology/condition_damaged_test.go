@@ -87,11 +87,11 @@ func TestDamagedDatabases(t *testing.T) {
 		},
 		"a quorum serves": {three(on(0, broken(3, 900))), nil, "rejoin cp1"},
 	} {
-		v := newPlane(t, c.input, topology.Choice{}).Verdict
+		v := verdictOf(newPlane(t, c.input, topology.Choice{}))
 		var steps []string
 		for _, s := range v.Steps {
-			arg, _, _ := strings.Cut(strings.TrimPrefix(s.Arg, "systemctl "), ";")
-			steps = append(steps, strings.Join(strings.Fields(strings.TrimPrefix(string(s.Do), "on")+" "+s.Node+" "+arg), " "))
+			arg, _, _ := strings.Cut(strings.TrimPrefix(textOf(s), "systemctl "), ";")
+			steps = append(steps, strings.Join(strings.Fields(strings.TrimPrefix(s.Do.Traits().Name, "shell")+" "+s.On+" "+arg), " "))
 		}
 		diff := cmp.Diff(c.want, v.Salvage, cmpopts.IgnoreFields(salvage{}, "Nodes", "Revision", "Damaged"))
 		if got := strings.Join(steps, ", "); got != c.steps || diff != "" {

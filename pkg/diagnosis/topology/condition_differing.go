@@ -84,11 +84,10 @@ func (c *ControlPlane) replaceOdd(ids []string, alarm bool) (a advice) {
 	removed := len(odd) == 0 && !unidentified
 	switch {
 	case v.Voters == 1 && !removed: // only the user can decide to keep the data, and a node never disarms its own alarm
-		a.Note("if you keep this data")
-		a.Then(decision.Disarm)
+		a.Add(onlyIf("if you keep this data", disarmByHand()))
 		a.Say(lead+"it found different data before the other members were removed, so values may be wrong.", "Restore an earlier backup, or keep this data and disarm the alarm.")
 	case removed:
-		a.Then(decision.Disarm)
+		a.Add(c.disarm())
 		a.Say(lead + "it found different data in a member that was removed since. Disarm that alarm.")
 	case unidentified, v.Voters-len(odd) < safety.Majority(v.Voters):
 		a.Say("The data of the members differs, and etcd refuses all writes, because it cannot determine which data is right.")
@@ -109,6 +108,17 @@ func (c *ControlPlane) replaceOdd(ids []string, alarm bool) (a advice) {
 	return a
 }
 
+// disarm returns the step that disarms the alarms of removed members.
+func (c *ControlPlane) disarm() step {
+	if c.inPods() {
+		return disarmByHand()
+	}
+	return do(decision.Disarm{})
+}
+
+// disarmByHand returns the step with which a person disarms all alarms.
+func disarmByHand() step { return do(decision.Etcdctl{Args: "alarm disarm"}) }
+
 // undecidable returns the advice if the data of members differs and neither side is a majority. The members
 // that do not serve may decide which data is right, but not after one of them has received its data
 // from another member.
@@ -118,7 +128,7 @@ func (c *ControlPlane) undecidable() advice {
 	rest := c.votersIn(Unreached, NoReport, Unseen, Stopped, Hanging, NoLeader)
 	unasked := c.votersIn(NotAsked)
 	repair := c.repair(needed)
-	keepsAllVotes := len(rest)+len(serving) == c.Verdict.Voters && !repair.Has(decision.Rejoin)
+	keepsAllVotes := len(rest)+len(serving) == c.Verdict.Voters && !repair.Has(decision.Is[decision.Rejoin])
 
 	a := saying("The data of the members differs, and clients read different values from them.")
 	switch {
@@ -138,7 +148,7 @@ func (c *ControlPlane) undecidable() advice {
 // saveEach returns the advice if only the user can decide which member has the right data.
 func (c *ControlPlane) saveEach() (a advice) {
 	for _, n := range c.votersIn(Serving) {
-		a.Add(decision.Save, n.Name, n.Name)
+		a.On(decision.Save{Suffix: n.Name}, n.Name)
 	}
 	a.Say("Save the data of each member, compare the snapshots with diff, and restore the right one.")
 	return a
@@ -187,7 +197,7 @@ func (c *ControlPlane) uncompared() (a advice) {
 	case len(serving) < 2:
 		return a
 	case len(c.Hashes) == 0 && size > MaxHashedUnasked:
-		a.Then(decision.Check)
+		a.Then(decision.Check{})
 		a.Sayf("Their data was not compared, because writes would wait while %s are read. To compare it anyway, run check.", humanize.Bytes(uint64(size)))
 		return a
 	case len(c.Hashes) < len(serving):

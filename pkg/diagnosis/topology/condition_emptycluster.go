@@ -54,28 +54,22 @@ func (c *ControlPlane) lost() *decision.Decision {
 	first := emptied[0].Report
 	if d := first.Data; !first.Etcd.Runner().ByKubelet() && !d.InUse && d.ConsistentIndex > 0 { // a kubelet would have restarted etcd
 		for _, n := range emptied {
-			a.Add(decision.RestartComponent, n.Name, nodesetup.EtcdComponent)
+			a.On(decision.Restart{Component: nodesetup.EtcdComponent}, n.Name)
 		}
 		a.Sayf("etcd on %s serves an empty cluster instead of its data in %s, which has revision %d. Restart it.", list(emptied), d.Path, max(d.Revision, d.HighestRevision))
 		return a.In(StateLost)
 	}
 
-	back := c.wayBack()
+	var history []step
 	if first.anew() {
 		a.Sayf("%setcd on %s found no data, and started an empty cluster at %s.", c.goneClause(), list(emptied), c.clock(*first.Health.Began))
 	} else {
-		a.On(decision.SaveHistory, emptied[0].Name)
+		history = []step{{On: emptied[0].Name, Do: decision.Save{Suffix: "emptied"}}}
 		a.Say("The data of this cluster was deleted from etcd while etcd was running.",
 			"etcd's history still has the keys that were deleted in the last minutes: save a snapshot now, so that undo can restore them.")
 	}
 
-	if back.Goal == decision.ToRestore { // the user's backup can take the place of that snapshot
-		a.Goal = decision.ToRestore
-	}
-	a.Append(back)
-	slices.SortStableFunc(a.Actions, func(x, y decision.Action) int { // each restart can overwrite data, so nothing is more urgent
-		return oneIf(y.Is(decision.StopRestarts)) - oneIf(x.Is(decision.StopRestarts))
-	})
+	a.Append(c.wayBack(StateLost, history...))
 
 	if len(c.Nodes) > 1 {
 		a.Say("Do not use rejoin until the data is back: it would copy the empty database to other members.")
@@ -103,53 +97,51 @@ func (r *Report) hasOtherData() bool {
 
 // source is data of the cluster that no member has.
 type source struct {
-	clause  string
-	actions []decision.Action // that restore it
+	clause   string
+	save     []step // make the snapshot
+	snapshot string // see decision.Plan
 }
 
 // otherSources returns the archive and older directories, the best source first.
 func (c *ControlPlane) otherSources() (all []source) {
 	if url := c.archive(); url != "" {
-		all = append(all, source{"the archive has the data: " + url, []decision.Action{{Kind: decision.Plan, Arg: url}}})
+		all = append(all, source{clause: "the archive has the data: " + url, snapshot: url})
 	}
 
 	best := bestSpare(slices.Concat(c.snapshots(), c.sourceDirectories(c.namesBackup())))
 	if best.node == nil {
 		return all
 	}
+	salvage, snapshot := best.node.salvageOlder(best.dir.Path)
 	return append(all, source{
-		clause: fmt.Sprintf("%s has older etcd data in %s, at revision %d", best.node.Name, best.dir.Path, best.dir.Revision),
-		actions: []decision.Action{
-			{Kind: decision.SaveOlder, Node: best.node.Name, Arg: best.dir.Path},
-			{Kind: decision.Plan, Arg: best.node.olderSnapshot(best.dir.Path)},
-		},
+		clause:   fmt.Sprintf("%s has older etcd data in %s, at revision %d", best.node.Name, best.dir.Path, best.dir.Revision),
+		save:     []step{salvage},
+		snapshot: snapshot,
 	})
 }
 
-// restoreOtherData returns the advice that restores the best data which is not on any member, with a clause for each source.
-func (c *ControlPlane) restoreOtherData() (a advice) {
+// bestSource returns the best data that is not on any member.
+func (c *ControlPlane) bestSource() source {
+	if sources := c.otherSources(); len(sources) > 0 {
+		return sources[0]
+	}
+	return source{snapshot: c.BestSnapshot()}
+}
+
+// otherDataClauses returns a clause for each source that is not on any member.
+func (c *ControlPlane) otherDataClauses() []string {
+	var a advice
 	sources := c.otherSources()
 	for _, s := range sources {
 		a.Say(s.clause)
 	}
 	a.Say(clause(c.SearchResult()))
-
-	best := c.BestSnapshot()
-	switch {
-	case len(sources) > 0:
-		a.Actions = sources[0].actions
-	case best == "":
-		a.Then(decision.Plan)
+	if len(sources) == 0 && c.BestSnapshot() == "" {
 		a.Say("restore your newest snapshot")
-	default:
-		a.Add(decision.Plan, "", best)
 	}
 
-	for _, n := range c.votersIn(Damaged) {
-		if n.Report.onlyDatabaseDamaged() {
-			a.Sayf("the WAL of %s has later writes, which save --node %[1]s --base adds to a snapshot", n.Name)
-			break
-		}
+	if withLog := reportingIn(c.votersIn(Damaged), (*Report).onlyDatabaseDamaged); len(withLog) > 0 {
+		a.Sayf("the WAL of %s has later writes, which save --node %[1]s --base adds to a snapshot", withLog[0].Name)
 	}
-	return a
+	return a.Reasons
 }

@@ -17,8 +17,8 @@ func TestUnitNamesOtherData(t *testing.T) {
 	r := input.Answers[0].Report
 	r.Etcd.Unit = "etcd.service"
 	r.Data.Path, r.Data.InUse, r.Data.ConsistentIndex, r.Data.Revision = "/var/lib/etcd", false, 100, 4711
-	v := newPlane(t, input, topology.Choice{}).Verdict
-	if len(v.Steps) != 1 || v.Steps[0].Do != topology.DoRecover || !strings.Contains(v.Message, "its data in /var/lib/etcd, which has revision 4711") {
+	v := verdictOf(newPlane(t, input, topology.Choice{}))
+	if !slices.Equal(words(v.Steps), []string{"restart cp1 etcd"}) || !strings.Contains(v.Message, "its data in /var/lib/etcd, which has revision 4711") {
 		t.Errorf("%s\n%+v", v.Message, v.Steps)
 	}
 }

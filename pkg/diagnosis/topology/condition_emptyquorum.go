@@ -36,10 +36,10 @@ func (c *ControlPlane) emptyQuorum() *decision.Decision {
 	}
 
 	dir := notation.NodePath{Node: moved.node.Name, File: moved.dir.Path}.String()
-	a.Then(decision.Save)
-	a.Add(decision.Salvage, moved.node.Name, moved.dir.Path)
-	a.Add(decision.Plan, "", dir+".db")
+	a.Then(decision.Save{})
+	a.On(decision.Salvage{Dir: moved.dir.Path, Stays: true}, moved.node.Name)
 	a.Sayf("The earlier keys are in %s, at revision %d. Restore them, or move that directory away if you do not need them.", dir, moved.dir.Revision)
+	a.Append(c.plan(dir+".db", StateDegraded, a))
 	return a.In(StateDegraded)
 }
 

@@ -20,15 +20,14 @@ func (r *Report) forced() []problem {
 	}
 	p := problem{message: "its " + safety.ErrForced.Error(), remedy: removeForce, steps: r.unforce(), sentence: true}
 	if r.canUnforce() {
-		p.steps = byRecover()
-		p.actions = []decision.Action{{Kind: decision.SetFlag, Arg: withoutForce()}}
+		p.steps = []step{withoutForce()}
 	}
 	return []problem{p}
 }
 
-// withoutForce returns the argument of the action that removes the flag.
-func withoutForce() string {
-	return decision.Flag{Component: nodesetup.EtcdComponent, Name: "force-new-cluster"}.Arg()
+// withoutForce returns the step that removes the flag.
+func withoutForce() step {
+	return do(decision.SetFlag{Component: nodesetup.EtcdComponent, Name: "force-new-cluster"})
 }
 
 // canUnforce reports whether recover removes the flag. The kubelet then restarts etcd, and systemd does not.
@@ -39,8 +38,8 @@ func (r *Report) canUnforce() bool {
 }
 
 // unforce returns the steps that remove the flag on a node.
-func (r *Report) unforce() []Step {
-	steps := []Step{{Do: DoNote, Arg: "remove --force-new-cluster from " + r.settings() + ", and then"}, {Do: DoStatus}}
+func (r *Report) unforce() []step {
+	steps := []step{task("remove --force-new-cluster from " + r.settings() + ", and then"), lookAgain()}
 	if r.Etcd.Runner().ByController() {
 		return steps
 	}
@@ -75,21 +74,24 @@ func (c *ControlPlane) CheckNotForced() error {
 	return safety.Forced(list(nodes), nodes[0].Report.settings())
 }
 
-// unforceFirst replaces the actions of a decision by the removal of the flag, because almost all actions start an etcd or add a
+// unforceFirst replaces the steps of a decision by the removal of the flag, because almost all steps start an etcd or add a
 // member. The only node of a cluster has no member to lose, but a start with the flag can discard its last writes. A run has
 // checked the flag at its beginning.
 func (c *ControlPlane) unforceFirst(d decision.Decision) decision.Decision {
 	nodes := c.forcedNodes()
-	startsForced := d.Goal == decision.ByHand && d.Has(decision.Starts()...) && !d.Has(decision.SetFlag, decision.ChangeAddress)
-	if len(nodes) == 0 || len(c.Nodes) == 1 && !startsForced || d.State == StateUnfinished {
+	if len(nodes) == 0 || d.State == StateUnfinished {
 		return d
 	}
 
 	first := nodes[0] // one node at a time, because the change restarts its etcd
-	d.Goal = decision.ByHand
-	d.Actions = byHand(first.Name, first.Report.unforce()...).Actions
+	startsForced := d.Procedure() == nil && d.Has(func(s step) bool { return first.Report.startsForced(s.Do) })
+	if len(c.Nodes) == 1 && !startsForced {
+		return d
+	}
+
+	d.Steps = forNode(first.Name, first.Report.unforce()...).Steps
 	if first.Report.canUnforce() && !c.IsOutsider(first) {
-		d.Actions = []decision.Action{{Kind: decision.SetFlag, Node: first.Name, Arg: withoutForce()}}
+		d.Steps = forNode(first.Name, withoutForce()).Steps
 	}
 	rest := slices.DeleteFunc(slices.Clone(d.Reasons), func(text string) bool { return strings.Contains(text, "--force-new-cluster") })
 	d.Reasons = append([]string{fmt.Sprintf("On %s, %v: fix that first.", list(nodes), safety.ErrForced)}, rest...)

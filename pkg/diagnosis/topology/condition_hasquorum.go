@@ -40,7 +40,8 @@ func (c *ControlPlane) withQuorum() *decision.Decision {
 		a.Append(c.clearLearners())
 	case c.Verdict.Serving < c.Verdict.Voters:
 		a = c.repair("")
-		a.Append(c.bringBack(nonMembers), c.keepOff())
+		a.AppendNew(c.bringBack(nonMembers))
+		a.Append(c.keepOff())
 	case len(nonMembers) > 0, len(c.offNonMembers()) > 0, len(c.reinstalled()) > 0, len(c.hiddenNonMembers()) > 0:
 		a.Append(c.findOut(c.hiddenNonMembers()), c.bringBack(nonMembers))
 		for _, n := range c.reinstalled() {
@@ -61,7 +62,7 @@ func (c *ControlPlane) withQuorum() *decision.Decision {
 // allWell returns the decision for a control plane without a finding. It is only healthy with a proof.
 func (c *ControlPlane) allWell() *decision.Decision {
 	a := saying(c.healthyClause()+".", c.knownFromKubernetes())
-	if slow := c.slowDisks(); len(slow.Actions) > 0 {
+	if slow := c.slowDisks(); len(slow.Steps) > 0 {
 		a.Append(slow)
 		return a.In(StateDegraded)
 	}
@@ -77,8 +78,7 @@ func (c *ControlPlane) allWell() *decision.Decision {
 		a.Say("With two members, the loss of either one stops the cluster: add a third one soon.")
 	}
 
-	a.Goal = decision.NoChange
-	a.Then(decision.Save)
+	a.Then(decision.Save{})
 	return a.In(StateHealthy)
 }
 
@@ -104,25 +104,43 @@ func (c *ControlPlane) quorate() bool {
 	return c.Verdict.Voters > 0 && (c.Verdict.Serving >= c.Verdict.Quorum || c.follows())
 }
 
-// freeSpace returns the advice that frees space in the databases of all serving members. The leader comes last.
+// freeSpace returns the advice that frees space in the databases of all serving members.
 func (c *ControlPlane) freeSpace(full *Report) advice {
 	problem := "etcd refuses all writes, because the database is full" + full.usage() + "."
-	if ask := c.findOut(c.uninspectedMembers()); len(ask.Actions) > 0 {
+	if ask := c.findOut(c.uninspectedMembers()); len(ask.Steps) > 0 {
 		a := saying(problem, "Each member has to be defragmented, because one full database raises the alarm again.")
 		a.Append(ask)
 		return a
 	}
 
+	compact := "compact --physical " + strconv.FormatInt(full.Revision(), 10) // otherwise the pages are not free yet
+	byHand := taking(do(decision.Etcdctl{Args: compact}))
+	byHand.On(defragment(), names(c.toDefragment())...)
+	byHand.Add(disarmByHand())
+
+	a := taking(c.compaction(true, byHand.Steps)...)
+	a.Say(problem, "Compact it, defragment it, and disarm the alarm.")
+	return a
+}
+
+// defragment returns the action for one member. With --cluster, a member that is down would delay the others.
+func defragment() decision.Action { return decision.Etcdctl{Args: "defrag"} }
+
+// toDefragment returns the members that serve. The leader comes last.
+func (c *ControlPlane) toDefragment() []*Node {
 	members := c.where(func(n *Node) bool { return n.Member != nil && (n.State == Serving || c.servesElsewhere(n)) })
 	leads := func(n *Node) int { return oneIf(n.Report != nil && n.Report.Health.IsLeader) }
 	slices.SortStableFunc(members, func(a, b *Node) int { return cmp.Compare(leads(a), leads(b)) })
+	return members
+}
 
-	a := advice{Goal: decision.ToCompact}
-	a.Add(decision.Compact, "", strconv.FormatInt(full.Revision(), 10))
-	a.On(decision.Defragment, names(members)...)
-	a.Then(decision.Disarm)
-	a.Say(problem, "Compact it, defragment it, and disarm the alarm.")
-	return a
+// compaction returns the step with which recover frees space. Unless it may change each serving member, the commands remain.
+func (c *ControlPlane) compaction(full bool, byHand []step) []step {
+	members := c.toDefragment()
+	if slices.ContainsFunc(members, func(n *Node) bool { return n.Report == nil || n.Excluded }) {
+		return byHand
+	}
+	return []step{{Do: decision.Compact{Members: names(members), Full: full}, Otherwise: byHand}}
 }
 
 // uninspectedMembers returns the members that may be running, and that neither a report nor Kubernetes describes. It omits
@@ -184,7 +202,7 @@ func (c *ControlPlane) isProblem(f Finding) bool {
 	case Excluded, KubernetesPartly, patchesDiffer, dataOfOtherCA:
 		return false
 	case DataDirDiffers, staleURL:
-		return len(f.actions) > 0
+		return len(f.steps) > 0
 	case NodeNotAsked:
 		n := c.Node(f.Node)
 		return n == nil || !c.servesElsewhere(n)
@@ -200,30 +218,30 @@ const quotedLength = 240
 func (c *ControlPlane) fixFindings() (a advice) {
 	problems := slices.DeleteFunc(slices.Clone(c.Findings), func(f Finding) bool { return !c.isProblem(f) })
 	for _, f := range problems {
-		before := len(a.Actions)
+		before := len(decision.All(a.Steps))
 		switch {
 		case before > 1:
 		case f.Kind == DataDirDiffers && before > 0: // its steps are the same for every node
 		case f.Kind == NodeNotAsked:
-			a.Add(decision.Ask, f.Node, cmp.Or(c.addressOf(f.Node), f.Node))
+			a.Then(decision.Ask{Nodes: []string{f.Node}, Hosts: []string{cmp.Or(c.addressOf(f.Node), f.Node)}})
 		default:
 			a.AppendNew(f.fix())
 		}
-		if before == 0 && len(a.Actions) > 0 {
+		if before == 0 && len(a.Steps) > 0 {
 			a.Say(service.AbridgeError(f.Message, quotedLength), f.remedy)
 		}
 	}
-	if len(a.Actions) > 0 {
+	if len(a.Steps) > 0 {
 		return a
 	}
 
 	if at := slices.IndexFunc(problems, func(f Finding) bool { return f.Kind == NodeNotReady }); at >= 0 { // it may have started just now
-		a = wait(decision.Watch)
+		a = taking(watch())
 		a.Say(problems[at].Message)
 		return a
 	}
 
-	a.Then(decision.Save)
+	a.Then(decision.Save{})
 	if at := slices.IndexFunc(problems, func(f Finding) bool { return f.Kind != versionsDiffer }); at >= 0 { // see versionSentences
 		a.Say("Manual action required: " + problems[at].Message + strings.TrimSuffix("; "+problems[at].Resolve, "; "))
 	}
@@ -231,7 +249,7 @@ func (c *ControlPlane) fixFindings() (a advice) {
 }
 
 // fix returns the advice that fixes a finding.
-func (f Finding) fix() advice { return advice{Goal: f.goal, Actions: f.actions} }
+func (f Finding) fix() advice { return taking(f.steps...) }
 
 // unreadyWorkers returns a sentence about the workers that are not ready, or "". They do not affect the state of the control
 // plane, but the command check includes them.
@@ -290,7 +308,7 @@ func (c *ControlPlane) bringBack(nonMembers []*Node) advice {
 		a.Sayf("%s has revision %d, but the serving members only have %d. This can happen after a manual restore.", best.Name, best.Report.Revision(), c.served())
 		a.Append(saveFirst(best))
 	}
-	a.Append(c.rejoin(runningFirst(nonMembers)...))
+	a.AppendNew(c.rejoin(runningFirst(nonMembers)...))
 	return a
 }
 
@@ -308,8 +326,8 @@ func newest(nodes []*Node) *Node {
 
 // saveFirst returns the advice that saves the data of a node before it rejoins.
 func saveFirst(n *Node) advice {
-	a := advice{Goal: decision.ToRejoin}
-	a.On(decision.KeepCopy, n.Name)
+	var a advice
+	a.On(decision.KeepCopy{}, n.Name)
 	a.Sayf("Save the data of %s first.", n.Name)
 	return a
 }

@@ -15,5 +15,5 @@ func (r *Report) renamed() []problem {
 	}
 
 	message := fmt.Sprintf("the host name has changed from %s to %s, and the kubelet cannot register under the new name", was, r.Hostname)
-	return []problem{r.fixedBy(message, decision.Action{Kind: decision.SetHostname})}
+	return []problem{fixedBy(message, do(decision.SetHostname{}))}
 }

@@ -14,29 +14,34 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/staticpod"
 )
 
-// findManifest returns the advice with which the user restores the manifest of etcd, or reduces several manifests to one.
-func (n *Node) findManifest() (a advice) {
-	if n.Report.doubled() {
-		return byHand(n.Name, commands(n.Report.clearStray()...)...)
+// findManifest returns the steps with which the user restores the manifest of etcd, or reduces several manifests to one.
+func (r *Report) findManifest() []step {
+	if r.doubled() {
+		return commands(r.clearStray()...)
 	}
-	a.On(decision.FindManifest, n.Name)
-	return a
+	command, then := r.seekManifest()
+	return append(commands(command), task(then+" there, and then"))
+}
+
+func (n *Node) findManifest() advice { return forNode(n.Name, n.Report.findManifest()...) }
+
+// findFiles returns the advice with which the user puts the files of Kubernetes back.
+func (n *Node) findFiles() advice {
+	putBack := task("if you have a copy of " + nodesetup.KubernetesDir + " from " + n.Name + ", put it back, then")
+	return forNode(n.Name, slices.Concat(commands(n.Report.findManifests("etcd")), []step{putBack}, commands(restartKubelet))...)
 }
 
 // restoreManifest is like findManifest for a member that should run with its own data. recover does that if the data is intact.
-func (n *Node) restoreManifest() (a advice) {
-	for _, action := range n.Report.manifestRepairs() {
-		a.Add(action.Kind, n.Name, action.Arg)
+func (r *Report) restoreManifest() []step {
+	if repairs := r.manifestRepairs(); len(repairs) > 0 {
+		return repairs
 	}
-	if len(a.Actions) == 0 {
-		return n.findManifest()
-	}
-	return a
+	return r.findManifest()
 }
 
-// manifestRepairs returns the actions after which etcd has one manifest, and so have the other components. It returns nil if
+// manifestRepairs returns the fixes after which etcd has one manifest, and so have the other components. It returns nil if
 // etcd must not start.
-func (r *Report) manifestRepairs() []decision.Action {
+func (r *Report) manifestRepairs() []step {
 	switch {
 	case r.CheckStart() != nil || r.Reset || r.stripped() || !r.Etcd.Runner().ByKubelet():
 		return nil
@@ -44,26 +49,26 @@ func (r *Report) manifestRepairs() []decision.Action {
 		return r.strayMoves()
 	}
 
-	actions := r.strayMoves()
+	fixes := r.strayMoves()
 	for _, c := range r.Manifests.Components { // etcd is the first
 		isDoubled := slices.ContainsFunc(r.Manifests.Stray, func(s Stray) bool { return s.Other == c.Name+".yaml" })
 		if c.File == "" && c.Unit == "" && !isDoubled {
-			actions = append(actions, decision.Action{Kind: decision.RestoreManifest, Arg: c.Name})
+			fixes = append(fixes, do(decision.RestoreManifest{Component: c.Name}))
 		}
 	}
-	return actions
+	return fixes
 }
 
-// strayMoves returns the actions that move the stray files which can leave the manifest directory.
-func (r *Report) strayMoves() (actions []decision.Action) {
+// strayMoves returns the fixes that move the stray files which can leave the manifest directory.
+func (r *Report) strayMoves() (fixes []step) {
 	for _, s := range r.Manifests.Stray {
 		finding := staticpod.Finding{Problem: staticpod.Problem(s.Problem), Idle: s.Idle, Other: s.Other}
-		action := decision.Action{Kind: decision.MoveStray, Arg: s.File}
+
 		if finding.IsMovable() && printable(s.File) && (!r.MovesEtcd(s.File) || r.CheckStart() == nil) {
-			actions = append(actions, action)
+			fixes = append(fixes, do(decision.MoveStray{File: s.File}))
 		}
 	}
-	return actions
+	return fixes
 }
 
 // MovesEtcd reports whether a stray file is a second manifest of etcd, so that the kubelet restarts etcd without it.
@@ -112,7 +117,7 @@ func (r *Report) strayManifests() []problem {
 
 	message := "a stray file in the manifest directory would block a restore: " + strings.Join(files, ", ")
 	if moves := r.strayMoves(); len(moves) > 0 {
-		return []problem{r.fixedBy(message, moves...)}
+		return []problem{fixedBy(message, moves...)}
 	}
 	return onNode(message, r.clearStray()...)
 }

@@ -121,7 +121,7 @@ func (c *ControlPlane) undetermined() *decision.Decision {
 	default:
 		a.Sayf("The quorum is lost, unless %s still %s it.", list(nodes), english.PluralWord(len(nodes), "has", "have"))
 	}
-	return c.restoreIfGone(a, hidden).In(state)
+	return c.restoreIfGone(a, hidden, state).In(state)
 }
 
 func cutOffSentence(cut, hidden []*Node) string {
@@ -137,21 +137,19 @@ func emptySentence(anew, mayServe []*Node) string {
 }
 
 // restoreIfGone returns advice that ends with a restore, for the case that hidden nodes never come back.
-func (c *ControlPlane) restoreIfGone(a advice, hidden []*Node) advice {
+func (c *ControlPlane) restoreIfGone(a advice, hidden []*Node, state string) advice {
 	gone := list(hidden) + " " + english.PluralWord(len(hidden), "is", "are") + " gone permanently, with " + english.PluralWord(len(hidden), "its disk", "their disks")
 	s := c.Salvage()
-	restore := c.thenRestore(withoutReasons(a), s, "only if "+gone)
 
 	outcome := "a restore may lose writes"
 	switch {
 	case s == nil:
-		outcome = strings.Join(restore.Reasons, "; ")
+		outcome = strings.Join(c.sourceClauses(nil), "; ")
 	case s.Complete, s.Provable && !s.Damaged:
 		outcome = "a restore loses no write, unless it finds damage"
 	}
-	restore.Reasons = a.Reasons
-	restore.Sayf("Without %s, %s.", list(hidden), outcome)
-	return restore
+	a.Sayf("Without %s, %s.", list(hidden), outcome)
+	return c.thenRestore(restoring{state: state, onlyIf: "only if " + gone, earlier: a}, s)
 }
 
 // findOutAboutOthers returns the advice for the nodes of runningOthers.
@@ -187,9 +185,12 @@ func (c *ControlPlane) stopWaiting(others []*Node) (a advice) {
 	if !c.servesWithoutHidden() || c.inPods() || len(c.unasked()) > 0 {
 		return a
 	}
-	a.Note("only if its log shows that etcd cannot reach its peers: stop it before you repair the network, to avoid a split brain")
-	a.On(decision.StopEtcd, names(others)...)
-	a.Then(decision.Status)
+	var stop advice
+	for _, n := range others {
+		stop.Append(n.stopByHand())
+	}
+	stop.Add(lookAgain())
+	a.OnlyIf("only if its log shows that etcd cannot reach its peers: stop it before you repair the network, to avoid a split brain", stop)
 	return a
 }
 
@@ -209,7 +210,7 @@ func (c *ControlPlane) findOut(nodes []*Node) advice {
 	a := c.restartForCA(otherCA)
 	a.Append(findWhyMute(mute))
 	if len(nodes) > 0 {
-		a.On(decision.Login, names(nodes)...)
+		a.On(decision.Login{}, names(nodes)...)
 		a.Sayf("%s could not be asked, so the state of etcd there is unknown: fix that first.", list(nodes))
 		if last := c.lastRestored(); last != nil && slices.ContainsFunc(nodes, func(n *Node) bool { return n.Member == nil }) {
 			a.Sayf("Nodes that were excluded from restore %s may still serve the old data.", last.Decision)
@@ -228,7 +229,7 @@ func (c *ControlPlane) findOut(nodes []*Node) advice {
 	case len(silent) > 0 && (!askFirst || c.quorate()):
 		a.Append(c.powerOn(silent))
 	case len(nodes) > 0:
-		a.Then(decision.Status)
+		a.Add(lookAgain())
 	}
 	return a
 }
@@ -238,15 +239,15 @@ func findWhyMute(nodes []*Node) (a advice) {
 	for _, n := range nodes {
 		switch {
 		case n.Report.Etcd.Error != "":
-			a.Append(n.restoreManifest())
+			a.Append(forNode(n.Name, n.Report.restoreManifest()...))
 		case n.Report.whyStopped().explainsHanging():
-			a.Append(n.start())
+			a.Append(forNode(n.Name, n.Report.start()...))
 		default:
 			a.Append(showLogs(n))
 		}
 	}
-	if !a.Only(decision.ShowLog) {
-		a.Then(decision.Status)
+	if !a.Only(decision.Is[decision.ShowLog]) {
+		a.Add(lookAgain())
 	}
 
 	for left := slices.Clone(nodes); len(left) > 0; {
@@ -337,14 +338,14 @@ func (c *ControlPlane) powerOn(silent []*Node) (a advice) {
 
 	// As long as another member answers, an etcd on an empty disk takes over the vote of the old one, without its writes.
 	if c.Verdict.Serving < c.Verdict.Quorum {
-		a.Note("power on " + list(silent) + " with " + english.PluralWord(len(silent), "its old disk", "their old disks") + ", if " + is + " off, then")
-		a.Then(decision.Status)
+		a.Add(task("power on " + list(silent) + " with " + english.PluralWord(len(silent), "its old disk", "their old disks") + ", if " + is + " off, then"))
+		a.Add(lookAgain())
 		a.Say(text+".", "Do not start etcd there on new disks: that would silently lose writes.")
 		return a
 	}
 
-	a.Note("power on " + list(silent) + ", if " + is + " off, then")
-	a.Then(decision.Status)
+	a.Add(task("power on " + list(silent) + ", if " + is + " off, then"))
+	a.Add(lookAgain())
 	removable := slices.DeleteFunc(slices.Clone(silent), func(n *Node) bool { return n.Member == nil || c.readyInKubernetes(n) })
 	if len(removable) == 0 {
 		a.Say(text + ".")

@@ -98,7 +98,7 @@ func (w *world) hide(t *testing.T, why error, some ...int) {
 		}
 	}
 	c := newPlane(t, input, topology.Choice{})
-	v := c.Verdict
+	v := verdictOf(c)
 	wrong := func(format string, args ...any) {
 		t.Errorf("%s\n  %s: %s\n  without %v (%v)\n  %s: %s\n    > %s\n  %s", w, strings.ToUpper(whole.State), whole.Message, some, why,
 			strings.ToUpper(v.State), v.Message, strings.Join(words(v.Steps), "\n    > "), fmt.Sprintf(format, args...))

@@ -3,7 +3,6 @@ package topology
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/dustin/go-humanize/english"
 
@@ -26,8 +25,8 @@ func (c *ControlPlane) repair(lead string) advice {
 
 	a := c.replaceLost(lost)
 	a.Append(startAgain(stopped))
-	if len(stopped) > 0 && len(a.Actions) == 0 { // their kubelets start them
-		a.Append(wait(decision.Watch))
+	if len(stopped) > 0 && len(a.Steps) == 0 { // their kubelets start them
+		a.Append(taking(watch()))
 	}
 	a = c.inSentences(inOneSentence(lead, a))
 	a.Append(c.restartHanging(hanging))
@@ -94,44 +93,6 @@ func (n *Node) whyLost() string {
 	return "cannot continue with its data"
 }
 
-// rejoin returns the advice that gives nodes the data of the other members.
-func (c *ControlPlane) rejoin(nodes ...*Node) advice { return c.rejoinAs(decision.Rejoin, nodes) }
-
-// rejoinAs is like rejoin, with another kind of action. A node needs a manifest of etcd, and a running kubelet if it has one.
-func (c *ControlPlane) rejoinAs(kind decision.Kind, nodes []*Node) (a advice) {
-	for _, n := range nodes {
-		a.Append(c.publishPeerURL())
-		if n.Report != nil && n.Report.Etcd.Error != "" {
-			a.Append(n.findManifest())
-		}
-		if n.Report != nil && !n.Report.Kubelet.Running && !n.Report.Bare() {
-			a.Append(n.startKubelet())
-		}
-		a.On(kind, n.Name)
-	}
-	a.Goal = decision.ToRejoin
-	return a
-}
-
-// startKubelet returns the advice after which the kubelet of a node runs, and its container runtime.
-func (n *Node) startKubelet() (a advice) {
-	switch why := n.Report.whyNoPods(); {
-	case why == swapIsOn:
-		a.On(decision.DisableSwap, n.Name)
-		return a
-	case why.needsFix():
-		a = n.retryKubelet(why)
-		a.On(decision.FixKubelet, n.Name)
-		return a
-	}
-
-	if n.Report.Runtime.Error != "" {
-		a.On(decision.StartRuntime, n.Name)
-	}
-	a.On(decision.StartKubelet, n.Name)
-	return a
-}
-
 // startAgain returns the advice for stopped members with readable data, with clauses.
 func startAgain(stopped []*Node) advice {
 	if len(stopped) == 0 {
@@ -139,8 +100,8 @@ func startAgain(stopped []*Node) advice {
 	}
 
 	a := start(stopped...)
-	if a.Has(decision.FindManifest, decision.FixKubelet, decision.FixEtcd, decision.ShowLog) {
-		a.Then(decision.Status)
+	if a.Has(step.IsManual) {
+		a.Add(lookAgain())
 	}
 	for _, n := range stopped {
 		a.Append(n.rejoinIfData())
@@ -165,8 +126,7 @@ func (n *Node) rejoinIfData() (a advice) {
 	if n.Report.Etcd.Runner().ByController() {
 		condition = "if the cause is not a setting of the StatefulSet"
 	}
-	a.Note(condition)
-	a.On(decision.GiveUp, n.Name)
+	a.Add(onlyIf(condition, step{On: n.Name, Do: decision.GiveUp{}}))
 	return a
 }
 
@@ -178,40 +138,47 @@ const printJoin = `sh -c 'until output=$(kubeadm init phase upload-certs --uploa
 // joinWithKubeadm returns the advice that joins a reinstalled or reset machine with kubeadm. A host of etcd rejoins instead,
 // because kubeadm only joins nodes of Kubernetes.
 func (c *ControlPlane) joinWithKubeadm(n *Node) (a advice) {
-	if c.onOwnHost(n) {
-		a.Note("install etcd on " + n.Name + ", with its certificates, then")
-		a.On(decision.Rejoin, n.Name)
+	switch {
+	case c.onOwnHost(n):
+		a.Add(task("install etcd on " + n.Name + ", with its certificates, then"))
+		a.On(decision.Rejoin{}, n.Name)
 		a.Sayf("%s was reinstalled or reset: install etcd there again, and bring it back with rejoin.", n.Name)
 		return a
+	case !n.Report.stripped():
+		return c.joinAnew(n)
 	}
 
+	anew := forNode(n.Name, commands(nodesetup.StopKubelet)...) // kubeadm needs its port
+	anew.Append(c.joinAnew(n))
+	a = n.findFiles()
+	a.Add(lookAgain())
+	a.OnlyIf("only if there is no copy", anew)
+	return a
+}
+
+// joinAnew returns the advice that removes what is left of a node, and joins it with kubeadm.
+func (c *ControlPlane) joinAnew(n *Node) (a advice) {
 	var removed []string
-	if n.Report.stripped() {
-		a.On(decision.FindFiles, n.Name)
-		a.Then(decision.Status)
-		a.Note("only if there is no copy")
-		a.Add(decision.Command, n.Name, nodesetup.StopKubelet) // kubeadm needs its port
-	}
-
 	if n.Member != nil {
 		a.Append(removeMembers(n))
 		removed = append(removed, "its member")
 	}
 	if c.mayHaveNode(n) {
-		a.Append(c.deleteNode(n.Name))
+		a.Add(c.deleteNode(n.Name))
 		removed = append(removed, "its Node")
 	}
+
 	if n.Report.halfJoined() { // kubeadm refuses the files of its earlier attempt
-		a.Add(decision.Command, n.Name, "kubeadm reset --force")
+		a.On(decision.Shell{Command: "kubeadm reset --force"}, n.Name)
 	}
 	if n.State != Bare && !n.Report.Data.Missing { // kubeadm requires an empty directory
 		dir := n.Report.Data.Path
-		a.Add(decision.Command, n.Name, "mv -n "+hint.Path(dir+"/member")+" "+hint.Path(dir+"-of-old-member"))
+		a.On(decision.Shell{Command: "mv -n " + hint.Path(dir+"/member") + " " + hint.Path(dir+"-of-old-member")}, n.Name)
 	}
 
-	a.Add(decision.Command, cmp.Or(c.withServer(), c.votersIn(Serving)[0]).Name, printJoin)
-	a.Note("then run the command that it printed")
-	a.Add(decision.Command, n.Name, "kubeadm join ...")
+	a.On(decision.Shell{Command: printJoin}, cmp.Or(c.withServer(), c.votersIn(Serving)[0]).Name)
+	a.Add(task("then run the command that it printed"))
+	a.On(decision.Shell{Command: "kubeadm join ..."}, n.Name)
 
 	first := ""
 	if len(removed) > 0 {
@@ -224,15 +191,14 @@ func (c *ControlPlane) joinWithKubeadm(n *Node) (a advice) {
 // removeMembers returns the advice that removes the members of these nodes.
 func removeMembers(nodes ...*Node) (a advice) {
 	for _, n := range nodes {
-		a.Add(decision.Remove, n.Name, n.Member.ID)
+		a.On(decision.RemoveMember{ID: n.Member.ID}, n.Name)
 	}
 	return a
 }
 
 // removeIfGone returns the last resort for members that may come back.
 func removeIfGone(nodes []*Node) (a advice) {
-	a.Note("only if " + list(nodes) + " " + english.PluralWord(len(nodes), "is", "are") + " gone permanently")
-	a.Append(removeMembers(nodes...))
+	a.OnlyIf("only if "+list(nodes)+" "+english.PluralWord(len(nodes), "is", "are")+" gone permanently", removeMembers(nodes...))
 	return a
 }
 
@@ -251,7 +217,7 @@ func (c *ControlPlane) askToo(others []*Node) (a advice) {
 
 	// A member has no Node after a restore of a snapshot from before it joined. It may be healthy, so its removal is the last resort.
 	if len(stale) > 0 {
-		a.On(decision.RestartKubelet, names(stale)...)
+		a.On(decision.Shell{Command: restartKubelet}, names(stale)...) // recover has no connection to them
 		a.Append(removeIfGone(stale))
 		a.Sayf("etcd on %s was not reached, and Kubernetes has no node for it: if the machine is running, restart its kubelet.", list(stale))
 	}
@@ -264,56 +230,8 @@ func (c *ControlPlane) askOverSSH(nodes []*Node) (a advice) {
 	for _, n := range nodes {
 		addresses = append(addresses, c.whereabouts(n))
 	}
-	a.Add(decision.Ask, strings.Join(names(nodes), " "), strings.Join(addresses, " "))
+	a.Then(decision.Ask{Nodes: names(nodes), Hosts: addresses})
 	return a
-}
-
-// start returns the advice that removes the cause for which each member has stopped, or shows it.
-func start(stopped ...*Node) (a advice) {
-	for _, n := range stopped {
-		if !n.Excluded {
-			a.Append(n.start())
-		}
-	}
-	return a
-}
-
-func (n *Node) start() (a advice) {
-	r := n.Report
-	switch why := r.whyStopped(); why {
-	case diskIsFull:
-		a.On(decision.ShowDiskUse, n.Name)
-	case runtimeMasked, runtimeCrashing, runtimeStopped, runtimeSilent, kubeletMasked, swapIsOn, kubeletCrashing, kubeletStopped:
-		if r.doubled() { // the kubelet would start either manifest
-			a = n.restoreManifest()
-		}
-		a.Append(n.startKubelet())
-		if r.kubelet().IsUnknown() && r.Etcd.Error != "" && !r.doubled() { // the kubelet may be running already
-			a.Append(n.restoreManifest())
-		}
-	case manifestUnusable:
-		a = n.restoreManifest()
-	case kubeletRetrying, aboutToStart:
-	case kubeletOverlook, notRunning:
-		a.On(decision.StartEtcd, n.Name)
-		a.Append(showLogs(n)) // in case that does not help
-	default:
-		if r.Etcd.Runner().ByController() { // the fix is in the StatefulSet, and not on a node
-			return showLogs(n)
-		}
-		a = n.retryEtcd(why)
-		if why == programDamaged && r.Etcd.Runner().ByKubelet() {
-			a.Add(decision.PullImage, n.Name, nodesetup.EtcdComponent)
-		}
-		a.On(decision.FixEtcd, n.Name)
-	}
-	return a
-}
-
-// willStart reports whether a stopped member starts without a fix by the user.
-func (r *Report) willStart() bool {
-	why := r.whyStopped()
-	return !why.needsFix() && why != notRunning
 }
 
 // wipedClause says why a node has to join with kubeadm.

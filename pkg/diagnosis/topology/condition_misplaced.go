@@ -17,9 +17,9 @@ func (j nodeJudge) misplaced() (Advice, bool) {
 	if text == "" {
 		return Advice{}, false
 	}
-	steps := []Step{j.correctPath()}
+	steps := []step{j.correctPath()}
 	if j.Health.Serves {
-		steps = append([]Step{{Do: DoSave}}, steps...)
+		steps = append([]step{do(decision.Save{})}, steps...)
 	}
 	return advise(j.state(), "On this node, "+text, steps...)
 }
@@ -71,20 +71,16 @@ func (c *ControlPlane) misplaced() *decision.Decision {
 
 	var a advice
 	if slices.ContainsFunc(nodes, func(n *Node) bool { return n.Report.Health.Serves && !c.repoints(n) }) { // recover saves it itself
-		a.Then(decision.Save)
+		a.Then(decision.Save{})
 	}
 	for _, n := range nodes {
 		if c.repoints(n) {
-			a.On(decision.SetDataDir, n.Name)
+			a.On(decision.SetDataDir{}, n.Name)
 			continue
 		}
-		correction := byHand(n.Name, n.Report.correctPath())
-		if correction.Has(decision.FixPaths) {
-			correction.Goal = decision.ToFixPaths
-		}
-		a.AppendNew(correction) // fix-paths is for all nodes
+		a.AppendNew(forNode(n.Name, n.Report.correctPath())) // fix-paths is for all nodes
 	}
-	a.Then(decision.Status)
+	a.Add(lookAgain())
 	a.Sayf("On %s, %s", list(nodes), nodes[0].Report.misplacement())
 	return a.In(c.downOrDegraded())
 }
@@ -119,9 +115,9 @@ func (r *Report) olderAtUpgrade() []problem {
 	return []problem{{
 		message: fmt.Sprintf("the next upgrade may start etcd on its former data in %s, because kubeadm-config does not name %s", d.UpgradeData, d.Path),
 		publish: true,
-		steps: []Step{
-			{Do: DoNote, Arg: fmt.Sprintf("if kubeadm's patches name %s, move %s away; otherwise set etcd.local.dataDir to %[1]s", d.Path, d.UpgradeData)},
-			{Do: DoOn, Arg: r.Setup.Kubectl(editKubeadmConfig)},
+		steps: []step{
+			task(fmt.Sprintf("if kubeadm's patches name %s, move %s away; otherwise set etcd.local.dataDir to %[1]s", d.Path, d.UpgradeData)),
+			do(decision.Shell{Command: r.Setup.Kubectl(editKubeadmConfig)}),
 		},
 	}}
 }

@@ -2,7 +2,6 @@ package topology
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
@@ -35,18 +34,12 @@ func (c *ControlPlane) newAddress(n *Node, f Finding) Finding {
 			a.Append(n.recreate(k))
 		}
 	}
-	a.On(decision.PublishAddress, n.Name)
+	publish := step{On: n.Name, Do: decision.PublishAddress{}}
 	if !c.storesNames() {
-		a.Add(decision.Afterwards, "", "etcd 3.5.1 to 3.5.19 keeps the old URL in its database until a restore, so status may still show it")
+		publish.Afterwards = "etcd 3.5.1 to 3.5.19 keeps the old URL in its database until a restore, so status may still show it"
 	}
-
-	f.actions = a.Actions
+	f.steps = append(a.Steps, publish)
 	return f
-}
-
-// memberUpdate returns the step that stores other peer URLs for the member of a node.
-func memberUpdate(n *Node, urls []string) Step {
-	return Step{DoEtcdctl, n.Name, "member update " + hint.Path(n.Member.ID) + " --peer-urls " + hint.Path(strings.Join(urls, ","))}
 }
 
 // hasWrongAddress reports whether etcd cannot listen on an address that its member never had. The flags are then the cause,
@@ -61,7 +54,7 @@ func (r *Report) hasWrongAddress() bool {
 }
 
 // addressSteps returns the advice for an address that the machine does not have.
-func (r *Report) addressSteps() []Step {
+func (r *Report) addressSteps() []step {
 	fix := "give the machine its old address, or follow `" + hint.Help("address-changed").String() + "`"
 	switch file := r.Repairs.OldAddressIn; {
 	case r.hasWrongAddress():
@@ -82,15 +75,15 @@ func (c *ControlPlane) addressChanged() *decision.Decision {
 	var a advice
 	for _, n := range nodes {
 		if n.Report.hasMoved() && len(c.Nodes) == 1 {
-			a.Add(decision.ChangeAddress, n.Name, n.Report.Repairs.NewAddress)
-			a.Add(decision.Afterwards, "", "set the new address in a load balancer, and in the kubeconfigs of workers and other machines")
+			const afterwards = "set the new address in a load balancer, and in the kubeconfigs of workers and other machines"
+			a.Add(step{On: n.Name, Do: decision.ChangeAddress{Address: n.Report.Repairs.NewAddress}, Afterwards: afterwards})
 			continue
 		}
-		a.AppendNew(byHand(n.Name, n.Report.addressSteps()...))
+		a.AppendNew(forNode(n.Name, n.Report.addressSteps()...))
 	}
-	a.Then(decision.Status)
+	a.Add(lookAgain())
 	a.Say(onEach(nodes, (*Report).addressClause)...)
-	if a.Has(decision.ChangeAddress) {
+	if a.Has(decision.Is[decision.ChangeAddress]) {
 		a.Say("If an interface is only down, bring the old address back instead.")
 	}
 	a.Say("A restore alone does not help.")
@@ -105,7 +98,7 @@ func (j nodeJudge) addressChanged() (Advice, bool) {
 	case j.lostAddress() == "":
 		return Advice{}, false
 	}
-	return advise(StateDown, j.addressClause()+".", append(j.addressSteps(), Step{Do: DoStatus})...)
+	return advise(StateDown, j.addressClause()+".", append(j.addressSteps(), lookAgain())...)
 }
 
 // hasMoved reports whether the machine of a cluster's only member has another address than that member, and etcd can start there.

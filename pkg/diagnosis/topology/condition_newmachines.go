@@ -2,7 +2,6 @@ package topology
 
 import (
 	"cmp"
-	"strings"
 
 	"github.com/dustin/go-humanize/english"
 
@@ -36,8 +35,7 @@ func (c *ControlPlane) onlyNewMachines() *decision.Decision {
 	a.Sayf("%s %s no control plane, and no other node answered.", list(fresh), english.PluralWord(len(fresh), "has", "have"))
 	a.Say("The cluster may still run on other machines: add them with --ssh.")
 	if c.Kubernetes == nil && c.allNew() {
-		a.Note("if all control-plane machines are lost")
-		a.Then(decision.Rebuild)
+		a.Add(onlyIf("if all control-plane machines are lost", do(decision.Rebuild{})))
 		a.Say("If all control-plane machines are lost, rebuild the control plane from an archive or a snapshot.")
 		return a.In(StateUnknown)
 	}
@@ -53,6 +51,6 @@ func (c *ControlPlane) onlyNewMachines() *decision.Decision {
 		}
 	}
 	a.Append(c.findOut(silent))
-	a.Add(decision.Ask, "", strings.Join(unasked, " "))
+	a.Then(decision.Ask{Hosts: unasked})
 	return a.In(StateUnknown)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
@@ -20,8 +21,8 @@ func TestOnlyNewMachines(t *testing.T) {
 				if r := input.Answers[0].Report; r != nil {
 					r.Etcd = topology.Etcd{Error: r.Etcd.Error} // no manifest names the members
 				}
-				v := newPlane(t, input, topology.Choice{}).Verdict
-				rebuilds := slices.Contains(v.Steps, topology.Step{Do: topology.DoRebuild})
+				v := verdictOf(newPlane(t, input, topology.Choice{}))
+				rebuilds := slices.ContainsFunc(v.Steps, decision.Is[decision.Rebuild])
 				knowsOthers := api == "all well" || others == "off" || others == "without a login"
 				if v.State != topology.StateUnknown || len(v.Steps) == 0 || rebuilds == knowsOthers {
 					t.Errorf("%s\n  %s: %s\n  %q", text, v.State, v.Message, words(v.Steps))

@@ -23,7 +23,7 @@ func (c *ControlPlane) noQuorum() *decision.Decision {
 	default:
 		a.Sayf("%d of %d members running: quorum lost.", running, v.Voters)
 	}
-	a.Append(c.wayBack())
+	a.Append(c.wayBack(StateDown))
 	a.Reasons = causesFirst(a.Reasons, c.inSentences(saying(stoppedClauses(c.keptIn(Stopped))...)).Reasons)
 
 	mayBeSlow := c.enoughRun() && len(c.runningIn(Hanging)) > 0 && len(c.distrustedHanging()) == 0
@@ -43,34 +43,46 @@ func (c *ControlPlane) distrustedHanging() []*Node {
 	return reportingIn(c.runningIn(Hanging), (*Report).distrusted)
 }
 
-// wayBack returns the advice that brings the cluster back while it has no quorum.
-func (c *ControlPlane) wayBack() advice {
+// wayBack returns the advice that brings the cluster back while it has no quorum, and is in a state. history has the steps that
+// save keys which a client has deleted.
+func (c *ControlPlane) wayBack(state string, history ...step) advice {
+	a := taking(history...)
 	if old := c.distrustedHanging(); len(old) > 0 {
-		a := c.renew(old)
+		a.Append(c.renew(old))
 		a.Sayf("The certificates on %s are no longer valid: %s.", list(old), old[0].Report.expiredClause(old[0].Report.old()))
 		return a
 	}
 	if c.enoughRun() {
-		return c.findWhyLeaderless()
+		a.Append(c.findWhyLeaderless())
+		return a
 	}
 
 	back := c.comeBack()
-	a := saying(c.blankClause()...)
-	a.ComparesMembers = true
-	a.Append(back.advice)
-	if back.sure {
-		return c.inSentences(a)
+	if !back.sure {
+		return c.inSentences(c.restoreAfter(back, restoring{state: state, history: history}))
 	}
 
+	a.ComparesMembers = true
+	a.Say(c.blankClause()...)
+	a.Append(back.advice)
+	return c.inSentences(a)
+}
+
+// restoreAfter returns the advice that ends with a restore, after all that may make it unnecessary. Its reasons are clauses.
+func (c *ControlPlane) restoreAfter(back comeback, r restoring) advice {
 	s := c.Salvage()
 	silent := c.unreached()
-	all := c.protect(s)
-	all.Append(a)
-	if len(silent) > 0 {
-		all.Append(c.findOut(silent))
+	r.onlyIf = lastResort(silent, back.possible)
+	r.protect = c.protect(s)
+	if len(r.protect) > 0 {
+		r.earlier.Say(restartsHarm)
 	}
-	all.Say(c.salvageClause(s))
-	return c.inSentences(c.thenRestore(all, s, lastResort(silent, back.possible)))
+
+	r.earlier.Say(c.blankClause()...)
+	r.earlier.Append(back.advice, c.findOut(silent))
+	r.earlier.Say(c.salvageClause(s))
+	r.earlier.Say(c.sourceClauses(s)...)
+	return c.thenRestore(r, s)
 }
 
 // findWhyLeaderless returns the advice if enough members run for a quorum, and have none.
@@ -85,7 +97,7 @@ func (c *ControlPlane) findWhyLeaderless() (a advice) {
 	}
 
 	a = showLogs(c.runningIn(Serving, NoLeader, NoAnswer)[0])
-	a.Then(decision.Watch)
+	a.Add(watch())
 	a.Sayf("%d of %d members are running without a leader: they may not reach each other on their peer ports.", c.running(), c.Verdict.Voters)
 	return a
 }
@@ -104,62 +116,6 @@ func lastResort(silent []*Node, tried bool) string {
 		return "if that does not help"
 	}
 	return ""
-}
-
-// thenRestore returns advice that ends with a restore, from the member of a salvage if there is one. It adds clauses about the
-// other sources. condition is the condition for the restore; with "", the restore is the goal.
-func (c *ControlPlane) thenRestore(a advice, s *Salvage, condition string) advice {
-	a.ComparesMembers = true
-	if condition != "" {
-		a.Add(decision.LastResort, "", condition)
-	}
-	if aside := c.moveSolitaryAside(); len(aside.Actions) > 0 {
-		a.Append(aside)
-		return a
-	}
-
-	if s == nil {
-		a.Append(c.restoreOtherData())
-	} else {
-		a.Append(c.unlock(s))
-		a.Then(decision.SaveMember)
-		a.Append(c.fixKubelets(a))
-		a.Then(decision.Plan)
-	}
-
-	a.NeedsSource = true
-	a.Goal = decision.ByHand
-	if condition == "" {
-		a.Goal = decision.ToRestore
-	}
-	return a
-}
-
-// fixKubelets returns the advice for the kubelets that a restore cannot start, unless earlier advice has it.
-func (c *ControlPlane) fixKubelets(earlier advice) (a advice) {
-	for _, n := range c.keptIn(Stopped, NoLeader, Hanging, Damaged, Foreign, NoData) {
-		r := n.Report
-		isBroken := r.Etcd.Runner().ByKubelet() && r.kubelet().IsAbsent() && r.whyNoPods().needsFix() && !r.cleared()
-		mayBeginEmpty := (n.State == NoData || r.Data.NoLog) && !r.waitsForData()
-		if isBroken && !mayBeginEmpty && !earlier.HasOn(n.Name, decision.FixKubelet, decision.DisableSwap) {
-			a.Append(n.startKubelet())
-		}
-	}
-	return a
-}
-
-// unlock returns the advice that stops the running members, if their data directories are needed. An etcd that starts without a
-// quorum sends no snapshot, a snapshot lacks the tail of the WAL, and save does not read a directory that is in use.
-func (c *ControlPlane) unlock(s *Salvage) (a advice) {
-	from := c.Node(s.From)
-	switch {
-	case from.Report.Etcd.Runner().ByController(): // save copies the data of a StatefulSet's member
-	case s.Provable, c.behindDamaged(s):
-		a.On(decision.Unlock, names(c.votersIn(Hanging, NoLeader))...)
-	case from.State == Hanging:
-		a.On(decision.Unlock, names(c.votersIn(Hanging))...)
-	}
-	return a
 }
 
 // causesFirst moves the sentences that are causes to the beginning.

@@ -7,18 +7,14 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 )
 
 // This file is about nodes that are off, and have the data from before a restore. Together, they may be a quorum of the old
 // cluster (I6). So no advice starts them.
 
-// BringBack returns the steps for nodes that a restore has left out, in case they start although they must not.
-func BringBack(nodes ...string) (steps []Step) {
-	for _, name := range nodes {
-		steps = append(steps, Step{Do: DoNote, Arg: "if " + name + " starts anyway, immediately"}, Step{Do: DoRejoin, Node: name})
-	}
-	return steps
-}
+// IfStarted returns the condition for the rejoin of a node that a restore has left out, in case it starts although it must not.
+func IfStarted(node string) string { return "if " + node + " starts anyway, immediately" }
 
 // keepOff returns the advice for nodes that are off, and would serve old data.
 func (c *ControlPlane) keepOff() (a advice) {
@@ -46,11 +42,11 @@ func (c *ControlPlane) keepOff() (a advice) {
 	return a
 }
 
-// rejoinIfStarted returns the steps of BringBack, with the steps that a rejoin needs first.
+// rejoinIfStarted returns the advice for nodes that start although they must not.
 func (c *ControlPlane) rejoinIfStarted(nodes []string) advice {
 	a := c.publishPeerURL()
-	for _, s := range BringBack(nodes...) {
-		a.Append(byHand(s.Node, s))
+	for _, name := range nodes {
+		a.Add(onlyIf(IfStarted(name), step{On: name, Do: decision.Rejoin{}}))
 	}
 	return a
 }
@@ -62,10 +58,11 @@ func (c *ControlPlane) replace(away []string) (a advice) {
 		return a
 	}
 
-	a.Note("only for nodes that are gone or reinstalled; then join the new machines with kubeadm")
+	var deletions []step
 	for _, name := range away {
-		a.Append(c.deleteNode(name))
+		deletions = append(deletions, c.deleteNode(name))
 	}
+	a.Add(onlyIf("only for nodes that are gone or reinstalled; then join the new machines with kubeadm", deletions...))
 	return a
 }
 

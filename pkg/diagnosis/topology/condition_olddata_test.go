@@ -11,11 +11,11 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 )
 
-var startsNode = regexp.MustCompile(`(?i)power (it |them )?on|systemctl (start|restart|enable)`)
+var startsNode = regexp.MustCompile(`(?i)power (it |them )?on|systemctl (start|restart|enable)|(?m)^(re)?start (kubelet|etcd)`)
 
 // allAdvice returns every text with which the commands advise the user about a control plane.
 func allAdvice(c *topology.ControlPlane) string {
-	texts := append(words(c.Verdict.Steps), c.Verdict.Message, hint.Of(c.Check()))
+	texts := append(words(verdictOf(c).Steps), c.Verdict.Message, hint.Of(c.Check()))
 	for _, f := range c.Findings {
 		texts = append(texts, f.Resolve, f.Command)
 	}
@@ -78,8 +78,8 @@ func TestDestroyedMemberStaysOff(t *testing.T) {
 func TestOldNodesRejoinInOrder(t *testing.T) {
 	t.Parallel()
 	c := newPlane(t, changed(t, "cp1 restored, cp2 stopped, cp2 no kubelet, cp3 leaderless"), topology.Choice{})
-	want := []string{"rejoin cp3", "on cp2 systemctl start kubelet", "rejoin cp2"}
-	if got := words(c.Verdict.Steps); !slices.Equal(got, want) {
+	want := []string{"rejoin cp3", "recover"}
+	if got := words(verdictOf(c).Steps); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	for _, f := range c.Findings {

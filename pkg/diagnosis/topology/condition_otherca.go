@@ -1,7 +1,5 @@
 package topology
 
-import "github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
-
 // otherCAAdvice explains why a running etcd refuses valid certificates, and what to do.
 const otherCAAdvice = "etcd only reads its CA certificate at its start. If that was replaced, restart etcd and the API servers: " +
 	"the quorum may be lost until most members have restarted."
@@ -22,10 +20,11 @@ func (c *ControlPlane) restartForCA(nodes []*Node) (a advice) {
 			nodes = append(nodes, n)
 		}
 	}
-	a.Note(otherCANote)
+	var restarts advice
 	for _, n := range nodes {
-		a.Append(byHand(n.Name, n.Report.restart()...))
+		restarts.Append(forNode(n.Name, n.Report.restart()...))
 	}
-	a.Then(decision.Status)
+	restarts.Add(lookAgain())
+	a.OnlyIf(otherCANote, restarts)
 	return a
 }

@@ -39,7 +39,7 @@ func (j nodeJudge) managed() (Advice, bool) {
 	case j.Layout.Database != "":
 		return advise(StateUnknown, fmt.Sprintf("%s stores its objects in %s here, not in etcd, so there is no snapshot to save. To back up that database, see %s", d.Name, j.Layout.Database, d.Backup()))
 	case j.Health.Serves:
-		return advise(StateHealthy, fmt.Sprintf("%s manages etcd here, and etcd is healthy. To restore it, see %s", d.Name, d.Docs), Step{Do: DoSave})
+		return advise(StateHealthy, fmt.Sprintf("%s manages etcd here, and etcd is healthy. To restore it, see %s", d.Name, d.Docs), do(decision.Save{}))
 	case d.Save == "":
 		return advise(StateUnknown, fmt.Sprintf("%s manages etcd here, and this program cannot query etcd: %s. See %s", d.Name, j.whyNot(), d.Docs))
 	}
@@ -66,7 +66,7 @@ func (j nodeJudge) strange() (Advice, bool) {
 	case !j.ran(layout.Unknown):
 		return Advice{}, false
 	case j.Health.Serves:
-		return advise(StateUnknown, fmt.Sprintf("etcd is serving on this node, but it is not known what started it (found: %s).", j.Layout.Sign), Step{Do: DoSave})
+		return advise(StateUnknown, fmt.Sprintf("etcd is serving on this node, but it is not known what started it (found: %s).", j.Layout.Sign), do(decision.Save{}))
 	}
 	return advise(StateUnknown, fmt.Sprintf("This node has a control plane (found: %s), but it is not known what runs it.", j.Layout.Sign))
 }
@@ -111,38 +111,13 @@ func (c *ControlPlane) otherLayout() *decision.Decision {
 	own, _ := nodeJudge{first.Report, nil}.otherLayout()
 	a := saying(own.Message)
 	for _, s := range own.Steps {
-		a.Add(decision.Kind(s.Do), first.Name, s.Arg)
+		a.On(s.Do, first.Name)
 	}
 
 	if first.Report.Health.Serves && len(silent) > 0 {
 		a.Sayf("%s %s not serving.", notation.List(silent), english.PluralWord(len(silent), "is", "are"))
 		return a.In(StateDegraded)
 	}
-	if own.State == StateHealthy {
-		a.Goal = decision.NoChange
-	}
+
 	return a.In(own.State)
-}
-
-// spareUnknownLayouts replaces the actions that would change a node on which an unknown program runs the control plane.
-func (c *ControlPlane) spareUnknownLayouts(d decision.Decision) decision.Decision {
-	var rest advice
-	for _, a := range d.Actions {
-		n := c.Node(a.Node)
-		unknownLayout := n != nil && n.Report.ran(layout.Unknown)
-		onlyCopies := a.Is(decision.Save, decision.KeepCopy, decision.SaveHistory, decision.SaveOlder, decision.Salvage)
-		if !unknownLayout || onlyCopies {
-			rest.Actions = append(rest.Actions, a)
-			continue
-		}
-
-		var findOut advice
-		findOut.Note("find out which program runs the control plane on " + n.Name + " (found: " + n.Report.Layout.Sign + ")")
-		rest.AppendNew(findOut)
-		if d.Goal != decision.ToRejoin { // the members before this one can still rejoin
-			d.Goal = decision.ByHand
-		}
-	}
-	d.Actions = rest.Actions
-	return d
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/collect"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
@@ -20,12 +21,13 @@ import (
 var harmful = regexp.MustCompile(`(^|[ ;])(mv|rm|kill|pkill|poweroff|systemctl (stop|restart|disable)|kubectl delete|kubeadm (reset|join)) |poweroff|--cluster-reset`)
 
 // harm reports whether a step can lose data. A plan loses nothing if the data was saved before.
-func harm(s topology.Step) bool {
-	switch s.Do {
-	case topology.DoRun, topology.DoRebuild, topology.DoRejoin, topology.DoRemove:
+func harm(s decision.Step) bool {
+	switch s.Do.(type) {
+	case decision.RestoreHere, decision.Rebuild, decision.Rejoin, decision.GiveUp, decision.RemoveMember, decision.StopEtcd, decision.MoveAside,
+		decision.Restart, decision.RestartKubelet:
 		return true
 	}
-	return harmful.MatchString(s.Arg)
+	return harmful.MatchString(textOf(s))
 }
 
 // TestNoHarm checks the advice for machines with intact data and different programs that run the
@@ -124,16 +126,16 @@ func TestNoHarm(t *testing.T) {
 					r.Health = topology.Health{Serves: true, Revision: r.Data.Revision, Leader: r.Data.MemberID, IsLeader: true}
 					r.Data.InUse = r.Etcd.StorageError == ""
 				}
-				advice := r.Judge(nil)
+
 				c, err := topology.New(topology.Input{Time: r.Time, Answers: []topology.Answer{{Host: "cp1", Report: &r}}}, topology.Choice{})
 				kit.Must(t, err)
-				for who, v := range map[string]topology.Advice{"node status": advice, "status": {State: c.Verdict.State, Message: c.Verdict.Message, Steps: c.Verdict.Steps}} {
+				for who, v := range map[string]verdict{"node status": judged(&r), "status": verdictOf(c)} {
 					if v.State == topology.StateLost {
 						t.Errorf("%s, serves %t: %s: %s", who, serves, v.State, v.Message)
 					}
 					for _, s := range v.Steps {
-						if harm(s) && (tc.fact == "" || !strings.HasPrefix(s.Arg, tc.fact)) {
-							t.Errorf("%s, serves %t: %s: %s\n\t> %s %s", who, serves, v.State, v.Message, s.Do, s.Arg)
+						if harm(s) && (tc.fact == "" || !strings.HasPrefix(textOf(s), tc.fact)) {
+							t.Errorf("%s, serves %t: %s: %s\n\t> %T %s", who, serves, v.State, v.Message, s.Do, textOf(s))
 						}
 					}
 				}

@@ -39,7 +39,7 @@ func (c *ControlPlane) wrongPeerCertificates() *decision.Decision {
 		return nil
 	}
 
-	a.Then(decision.Status)
+	a.Add(lookAgain())
 	a.Sayf("etcd's peer certificate is not valid for the address of %s, so the members cannot connect.", notation.List(hosts))
 	if len(c.mayJoin()) > 0 {
 		a.Say("Create new peer certificates first, because a rejoin or a restore needs them, too.")
@@ -63,11 +63,11 @@ func (c *ControlPlane) mayJoin() []*Node {
 func (n *Node) recreate(k Certificate) (a advice) {
 	switch {
 	case n.Report.canSign(k):
-		a.Add(decision.CreateCertificate, n.Name, k.Name)
+		a.On(decision.CreateCertificate{Name: k.Name}, n.Name)
 	case n.Report.foreign(k):
-		a.Note(fmt.Sprintf("create %s for %s, with the tool that created it, then", k.File, k.LacksHost))
+		a.Add(task(fmt.Sprintf("create %s for %s, with the tool that created it, then", k.File, k.LacksHost)))
 	default:
-		a.Note(fmt.Sprintf("give %s kubeadm and the key of etcd's CA, so that recover can create %s for %s, then", n.Name, k.File, k.LacksHost))
+		a.Add(task(fmt.Sprintf("give %s kubeadm and the key of etcd's CA, so that recover can create %s for %s, then", n.Name, k.File, k.LacksHost)))
 	}
 	return a
 }

@@ -3,12 +3,8 @@ package topology
 import "github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 
 // portSteps returns the steps for a member whose port another etcd has.
-func portSteps() []Step {
-	return []Step{
-		{Do: DoOn, Arg: "ss -ltnp | grep -e etcd -e docker"},
-		{Do: DoNote, Arg: "stop and disable the other etcd, or move it to other ports, then"},
-		{Do: DoStatus},
-	}
+func portSteps() []step {
+	return append(fixThen("ss -ltnp | grep -e etcd -e docker", "stop and disable the other etcd, or move it to other ports"), lookAgain())
 }
 
 // portTaken applies if a member cannot listen, because another etcd has its port. Other data would not change that.
@@ -19,7 +15,7 @@ func (c *ControlPlane) portTaken() *decision.Decision {
 	}
 
 	n := nodes[0]
-	a := byHand(n.Name, portSteps()...)
+	a := forNode(n.Name, portSteps()...)
 	a.Sayf("etcd on %s cannot listen on its port: %s. %s", n.Name, n.Report.PortHolder, c.unlessDamaged(noRestoreHelps))
 	return a.In(c.downOrDegraded())
 }

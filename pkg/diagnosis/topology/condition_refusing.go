@@ -21,10 +21,9 @@ func (c *ControlPlane) startRefusing(stopped []*Node) (a advice, applies bool) {
 	case len(untried) > 0 && len(off)+len(beside) > 0 && len(beside)+len(untried)+len(starting) >= quorum:
 		return retryRefusing(untried, off), true
 	case len(refusing) >= quorum && len(beside) > 0:
-		a.On(decision.StopEtcd, names(beside)...)
+		a = stopBefore(beside, restartRefusing(refusing))
 		a.Sayf("the data of %s differs from the data of %s, and they do not start while it runs: stop that one first, and the quorum comes back", list(refusing), list(beside))
-		a.On(decision.RestartKubelet, names(refusing)...)
-		a.Then(decision.Status)
+
 		return a, true
 	}
 	return a, false
@@ -40,12 +39,20 @@ func retryRefusing(untried, off []*Node) (a advice) {
 
 	waiting := reportingIn(untried, func(r *Report) bool { return !r.beginning() })
 	if len(waiting) == 0 {
-		a = wait(decision.Status)
+		a = taking(do(decision.Wait{}))
 	} else {
-		a.On(decision.RestartKubelet, names(waiting)...) // the kubelet would try again only after five minutes
-		a.Then(decision.Status)
+		a = restartRefusing(waiting)
 	}
 	a.Say(text)
+	return a
+}
+
+// restartRefusing returns the advice that starts members again. Their kubelets would only do that after five minutes.
+func restartRefusing(members []*Node) (a advice) {
+	for _, n := range members {
+		a.Append(forNode(n.Name, try(decision.RestartKubelet{}, n.Report.showLog(nodesetup.EtcdComponent))))
+	}
+	a.Add(lookAgain())
 	return a
 }
 

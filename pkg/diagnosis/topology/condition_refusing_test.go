@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
@@ -20,13 +19,13 @@ func TestEarlierRefusal(t *testing.T) {
 	for name, tc := range map[string]struct {
 		situation      string
 		ended, kubelet time.Duration // how long ago on cp3; etcd on cp1 has run for a minute
-		want           decision.Action
+		want           string
 	}{
-		"cp3 is about to start": {secondOff, 2 * time.Minute, time.Minute, decision.Action{Kind: decision.Status}},
-		"cp3 is backing off":    {secondOff, 2 * time.Minute, time.Hour, decision.Action{Kind: decision.RestartKubelet, Node: "cp3"}},
-		"cp3 objects to cp1":    {secondOff, time.Second, time.Hour, decision.Action{Kind: decision.StartKubelet, Node: "cp2"}},
-		"only cp2 has met cp1":  {secondRefuses, 2 * time.Minute, time.Hour, decision.Action{Kind: decision.RestartKubelet, Node: "cp3"}},
-		"both object to cp1":    {secondRefuses, time.Second, time.Hour, decision.Action{Kind: decision.StopEtcd, Node: "cp1"}},
+		"cp3 is about to start": {secondOff, 2 * time.Minute, time.Minute, "wait"},
+		"cp3 is backing off":    {secondOff, 2 * time.Minute, time.Hour, "restart kubelet cp3"},
+		"cp3 objects to cp1":    {secondOff, time.Second, time.Hour, "start kubelet cp2"},
+		"only cp2 has met cp1":  {secondRefuses, 2 * time.Minute, time.Hour, "restart kubelet cp3"},
+		"both object to cp1":    {secondRefuses, time.Second, time.Hour, "stop etcd cp1"},
 	} {
 		input := topologytest.Situation(t, 3, tc.situation)
 		first, third := input.Answers[0].Report, input.Answers[2].Report
@@ -35,7 +34,7 @@ func TestEarlierRefusal(t *testing.T) {
 		third.Kubelet.Started = new(third.Time.Add(-tc.kubelet))
 
 		d := newPlane(t, input, topology.Choice{}).Decision()
-		if len(d.Actions) == 0 || d.Actions[0] != tc.want {
+		if len(d.Steps) == 0 || words(d.Steps)[0] != tc.want {
 			t.Errorf("%s: got %+v, want first %+v", name, d, tc.want)
 		}
 	}

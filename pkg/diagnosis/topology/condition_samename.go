@@ -28,8 +28,8 @@ func (c *ControlPlane) nameInUse() *decision.Decision {
 		if name == owner.Name { // that would send the user to the other node
 			name = n.Host
 		}
-		a := byHand(name, fixThen(etcd.show(), fix)...)
-		a.Then(decision.Status)
+		a := forNode(name, fixThen(etcd.show(), fix)...)
+		a.Add(lookAgain())
 		a.Sayf("etcd on %s has the same name as the member at %s: %s. Correct --name (ETCD_NAME) in %s.",
 			n.Report.Hostname, address(owner.Member), owner.Member.Name, etcd.settings())
 		a.Say(c.healthyClause() + ".")

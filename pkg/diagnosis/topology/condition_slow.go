@@ -52,8 +52,8 @@ func (c *ControlPlane) slowSentences(state string) string {
 // slowDisks returns the advice for the members with slow disks. It has no actions if there are none.
 func (c *ControlPlane) slowDisks() (a advice) {
 	if slow := c.reporting(func(r *Report) bool { return r.Role.HasEtcd() && r.Health.hasSlowDisk() }); len(slow) > 0 {
-		a.Note("give etcd on " + list(slow) + " a faster disk, or stop the other programs that write to it, then")
-		a.Then(decision.Status)
+		a.Add(task("give etcd on " + list(slow) + " a faster disk, or stop the other programs that write to it, then"))
+		a.Add(lookAgain())
 	}
 	return a
 }
@@ -63,7 +63,7 @@ func (c *ControlPlane) withSlowness(d decision.Decision) decision.Decision {
 	text := strings.TrimSpace(c.slowSentences(d.State))
 	switch {
 	case text == "":
-	case d.Only(decision.ShowLog, decision.Note, decision.Watch, decision.Status):
+	case d.Only(decision.Is[decision.ShowLog], decision.Is[decision.Task], decision.Is[decision.Wait], decision.Is[decision.Status]):
 		d.Reasons = slices.Insert(slices.Clone(d.Reasons), 0, text)
 	default:
 		d.Say(text)

@@ -135,8 +135,7 @@ func (c *ControlPlane) split() *decision.Decision {
 	var a advice
 	if !c.quorate() { // only nodes of other clusters serve, and it is not known yet whether the right members can
 		a.Sayf("%s %s. The correct cluster is down: leave %s running until it is back.", serve, other, list(strangers))
-		a.Append(c.wayBack())
-		a.Goal = decision.ByHand
+		a.Append(c.wayBack(StateSplit))
 		return a.In(StateSplit)
 	}
 
@@ -151,7 +150,7 @@ func (c *ControlPlane) split() *decision.Decision {
 	}
 	a = c.rejoin(strangers...) // a rejoin stops its node first
 	a.Sayf("Split brain: %s %s, and clients get answers from both; replace %s now.", serve, other, list(strangers))
-	a.Append(c.bringBack(slices.DeleteFunc(c.nonMembers(), func(n *Node) bool { return slices.Contains(strangers, n) })))
+	a.AppendNew(c.bringBack(slices.DeleteFunc(c.nonMembers(), func(n *Node) bool { return slices.Contains(strangers, n) })))
 	return a.In(StateSplit)
 }
 
@@ -163,9 +162,10 @@ func (c *ControlPlane) keepOne() advice {
 	}
 
 	best := datacopy.BestCopy(slices.Concat(c.sides()...), (*Node).Copy)
-	a := restoreFrom(best)
+	var a advice
 	a.Sayf("Split brain: %d clusters serve different data: %s.", len(c.Clusters), strings.Join(revisions, ", "))
 	a.Sayf("Keep one, such as the cluster of %s: save it, and restore it.", best.Name)
+	a.Append(c.restoreFrom(best))
 	return a
 }
 

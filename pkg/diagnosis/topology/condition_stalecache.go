@@ -26,20 +26,20 @@ func (c *ControlPlane) staleServers() []*Node {
 func (c *ControlPlane) restartStale() (a advice) {
 	stale := c.staleServers()
 	for _, n := range stale {
-		a.Add(decision.RestartComponent, n.Name, nodesetup.APIServerComponent)
+		a.On(decision.Restart{Component: nodesetup.APIServerComponent}, n.Name)
 	}
 	for _, n := range c.reporting(func(r *Report) bool { return r.Role.HasAPIServer() }) {
 		for _, name := range nodesetup.Controllers() {
 			if n.Report.mayRun(name) {
-				a.Add(decision.RestartComponent, n.Name, name)
+				a.On(decision.Restart{Component: name}, n.Name)
 			}
 		}
 		if !n.Report.Bare() {
-			a.On(decision.RestartKubelet, n.Name)
+			a.On(decision.RestartKubelet{}, n.Name)
 		}
 	}
-	a.Add(decision.Afterwards, "", "restart the kubelets of all other nodes, and the pods that watch the API")
-	a.Then(decision.Status)
+	a.Steps[0].Afterwards = "restart the kubelets of all other nodes, and the pods that watch the API"
+	a.Add(lookAgain())
 	a.Sayf("The API server on %s has a cache of data that etcd no longer has, as after a manual restore: restart it and its clients.", list(stale))
 	return a
 }

@@ -70,8 +70,8 @@ func TestRestoreOfSeveralClusters(t *testing.T) {
 			if got := strings.Join(clusters, "; "); got != tc.want {
 				t.Errorf("the clusters are %s, want %s", got, tc.want)
 			}
-			if excluded, _ := c.ToLeaveOut(); len(excluded) > 0 || c.BeforePlan() != "" {
-				t.Errorf("the advice excludes %q, after %q", excluded, c.BeforePlan())
+			if excluded, _ := c.ToLeaveOut(); len(excluded) > 0 || c.NeedsMoreThanPlan() {
+				t.Errorf("the advice excludes %q, or needs more than a plan", excluded)
 			}
 			if got := strings.Count(c.InitialCluster(), "=https://10.0.0."); got != 3 {
 				t.Errorf("the new cluster is %s", c.InitialCluster())

@@ -78,8 +78,7 @@ func (c *ControlPlane) unfinished() *decision.Decision {
 	var a advice
 	switch {
 	case len(p.stopped) == 0:
-		a.Goal = decision.ToResume // resume follows the nodes that are working
-		a.Then(decision.Watch)
+		a.Then(decision.Resume{Run: id, Working: true}) // it follows the nodes
 		a.Say(p.sentence(), "Let it finish.")
 		if off := slices.DeleteFunc(c.votersIn(Unreached), c.mustStayOff); len(off) > 0 {
 			a.Sayf("If it waits for %s, power %s on, if %s off.", list(off), english.PluralWord(len(off), "it", "them"), english.PluralWord(len(off), "it is", "they are"))
@@ -87,25 +86,21 @@ func (c *ControlPlane) unfinished() *decision.Decision {
 	case len(p.damaged) > 0:
 		for _, r := range p.damaged {
 			dir := hint.Path(nodesetup.DefaultRuns + "/" + r.Name)
-			a.Append(byHand(r.Node, commands("ls -lR "+dir, "mv -n "+dir+" /root/")...))
+			a.Append(forNode(r.Node, commands("ls -lR "+dir, "mv -n "+dir+" /root/")...))
 		}
 		a.Sayf("%s on %s cannot be read, so it cannot be resumed. Inspect its directory, and move it away.", p.title(), notation.List(p.stopped))
 	case p.committed:
-		a.Goal = decision.ToResume
-		a.Add(decision.Resume, "", id)
+		a.Then(decision.Resume{Run: id})
 		a.Say(p.sentence(), "It can no longer be rolled back: finish it.")
 	case p.goingBack:
-		a.Goal = decision.ToRollBack
-		a.Add(decision.Rollback, "", id)
+		a.Then(decision.Rollback{Run: id})
 		a.Say(p.sentence(), "It was rolling back: finish the rollback.")
 	case p.staging: // resume would cancel it, too, because no process makes the other nodes wait
-		a.Goal = decision.ToRollBack
-		a.Add(decision.Rollback, "", id)
+		a.Then(decision.Rollback{Run: id})
 		a.Say(p.sentence(), "No data was replaced yet: cancel it, and run it again.")
 	default:
-		a.Goal = decision.ToResume
-		a.Add(decision.Resume, "", id)
-		a.Add(decision.Rollback, "", id)
+		a.Then(decision.Resume{Run: id})
+		a.Then(decision.Rollback{Run: id})
 		a.Say(p.sentence(), "Finish it, or roll it back.")
 	}
 	return a.In(StateUnfinished)

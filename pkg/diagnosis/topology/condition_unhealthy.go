@@ -19,23 +19,18 @@ import (
 // problem is a problem of a node whose etcd may still serve.
 type problem struct {
 	message   string
-	remedy    string        // sentence without its period; may be ""
-	publish   bool          // kubeadm-config has to name etcd's data directory
-	dated     bool          // a wrong clock can be the cause
-	steps     []Step        // fix the problem, or show its cause
-	goal      decision.Goal // of the steps
-	sentence  bool          // the message is about etcd itself, or the problem is not urgent
-	component bool          // the component cannot run without etcd
-
-	actions []decision.Action // from which the steps were made, without the node; nil if there are only steps
-	link    bool              // it is a broken link of the chain, so the verdict begins with it
-	alone   bool              // it is only for node status, because the diagnosis of all nodes has a better one
+	remedy    string // sentence without its period; may be ""
+	publish   bool   // kubeadm-config has to name etcd's data directory
+	dated     bool   // a wrong clock can be the cause
+	steps     []step // fix the problem, or show its cause
+	sentence  bool   // the message is about etcd itself, or the problem is not urgent
+	component bool   // the component cannot run without etcd
+	link      bool   // it is a broken link of the chain, so the verdict begins with it
+	alone     bool   // it is only for node status, because the diagnosis of all nodes has a better one
 }
 
-// fixedBy returns a problem that some actions on the node fix.
-func (r *Report) fixedBy(message string, actions ...decision.Action) problem {
-	return problem{message: message, actions: actions, steps: r.ownSteps(actions)}
-}
+// fixedBy returns a problem that some steps on the node fix.
+func fixedBy(message string, steps ...step) problem { return problem{message: message, steps: steps} }
 
 // advice returns the problem as a sentence. The sentence starts with but if the problem is not one of
 // etcd.
@@ -48,7 +43,7 @@ func (p problem) advice(but string) Advice {
 		message += " " + p.remedy + "."
 	}
 	if len(p.steps) == 0 {
-		p.steps = []Step{{Do: DoSave}}
+		p.steps = []step{do(decision.Save{})}
 	}
 	return Advice{StateDegraded, message, p.steps}
 }
@@ -146,10 +141,9 @@ func (r *Report) kubeletDown() []problem {
 	case why == kubeletRetrying:
 		return onNode(r.causeClause(why), kubeletLog)
 	case why != 0:
-		return []problem{r.linkFixedBy(r.causeClause(why), r.asNode().startKubelet().Actions...)}
+		return []problem{brokenLink(r.causeClause(why), thenLookAgain(r.startKubelet())...)}
 	case !r.Kubelet.Healthy:
-		restart := decision.Action{Kind: decision.RestartKubelet}
-		return []problem{r.fixedBy("the kubelet is failing: "+r.Kubelet.Error, restart, decision.Action{Kind: decision.FixKubelet})}
+		return []problem{fixedBy("the kubelet is failing: "+r.Kubelet.Error, try(decision.RestartKubelet{}, r.fixKubelet()...))}
 	}
 	return nil
 }
@@ -159,14 +153,14 @@ func (r *Report) runtimeDown() []problem {
 		return nil
 	}
 	if r.whyNoPods() == runtimeStopped {
-		return []problem{r.linkFixedBy(r.causeClause(runtimeStopped), r.asNode().startKubelet().Actions...)}
+		return []problem{brokenLink(r.causeClause(runtimeStopped), r.startKubelet()...)}
 	}
 
 	status := "systemctl status " + nodesetup.RuntimeUnit(r.Runtime.Endpoint)
 	all := onNode("the containers cannot be listed: "+r.Runtime.Error, status)
 	all[0].alone = slices.Contains([]cause{runtimeMasked, runtimeCrashing, runtimeSilent}, r.whyNoPods())        // kubeletDown names the cause
 	if unit := r.failure().Runtime; unit != nil && strings.HasPrefix(unit.State, "active") && !unit.Restarting { // it hangs
-		all[0].actions = []decision.Action{{Kind: decision.StartRuntime}, {Kind: decision.Command, Arg: status}}
+		all[0].steps = []step{try(decision.StartRuntime{}, all[0].steps...)}
 	}
 	return all
 }
@@ -203,7 +197,7 @@ func (c *ControlPlane) findUnhealthy(n *Node) {
 
 // addProblem adds the finding for a problem of a node.
 func (c *ControlPlane) addProblem(n *Node, p problem) {
-	f := Finding{Kind: NodeUnhealthy, Node: n.Name, Message: n.Name + ": " + p.message, remedy: p.remedy, goal: p.goal}
+	f := Finding{Kind: NodeUnhealthy, Node: n.Name, Message: n.Name + ": " + p.message, remedy: p.remedy}
 	if p.link {
 		f.link = p.message
 	}
@@ -212,15 +206,8 @@ func (c *ControlPlane) addProblem(n *Node, p problem) {
 		return
 	}
 
-	for _, a := range p.actions {
-		f.actions = append(f.actions, decision.Action{Kind: a.Kind, Node: n.Name, Arg: a.Arg})
-	}
-	if p.actions == nil {
-		f.actions = byHand(n.Name, p.steps...).Actions
-	}
-	if len(p.steps) > 0 && p.steps[0].Do == DoOn {
-		f.Command = p.steps[0].Arg
-	}
+	f.steps = forNode(n.Name, p.steps...).Steps
+	f.Command = FirstCommand(p.steps)
 	c.add(f)
 }
 
@@ -257,12 +244,12 @@ func (r *Report) nearlyFull() []problem {
 	if used := float64(r.Health.DBInUse) / float64(max(1, r.Etcd.Quota)); used == 0 || used > safety.NearlyFull {
 		return []problem{{message: text + ". Raise --quota-backend-bytes, or find the keys that use the space with ls", sentence: true}}
 	}
-	defragment := []decision.Action{{Kind: decision.Defragment}}
-	return []problem{{message: text + ". Defragment it at a quiet time, because each member pauses", actions: defragment, steps: byRecover(), sentence: true}}
+
+	return []problem{{message: text + ". Defragment it at a quiet time, because each member pauses", steps: []step{do(defragment())}, sentence: true}}
 }
 
 // restart returns the steps that restart the programs of the control plane on the node.
-func (r *Report) restart() (steps []Step) {
+func (r *Report) restart() (steps []step) {
 	for _, name := range Components() {
 		if restart := r.runner(name).Command(nodesetup.RestartNoWait); restart != "" {
 			steps = append(steps, commands(restart)...) // etcd may wait for other members

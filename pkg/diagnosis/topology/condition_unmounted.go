@@ -48,7 +48,7 @@ func (m Unmounted) isKnown() bool { return m.Unknown == "" }
 func (r *Report) CheckMounted() error {
 	mayLackDisk := len(r.Unmounted) > 0 && !r.Data.MountPoint
 	if r.hidden() || mayLackDisk || slices.ContainsFunc(r.Unmounted, Unmounted.isKnown) {
-		return errors.New(r.unmountedClause())
+		return hint.New(errors.New(r.unmountedClause()), "mount that disk, or remove it from the configuration that mounts it")
 	}
 	return nil
 }
@@ -63,11 +63,9 @@ func (c *ControlPlane) mountFirst() *decision.Decision {
 
 	var a advice
 	for _, n := range nodes {
-		for _, s := range n.Report.mount() {
-			a.Add(decision.Kind(s.Do), n.Name, s.Arg)
-		}
+		a.Append(forNode(n.Name, n.Report.mount()...))
 	}
-	a.Then(decision.Status)
+	a.Add(lookAgain())
 	a.Say(onEach(nodes, (*Report).unmountedClause)...)
 	a.Say(mountIt)
 	return a.In(c.stateUnmounted(nodes))
@@ -109,20 +107,20 @@ func (r *Report) unmountedClause() string {
 // mount returns the steps that mount the missing file systems and restart the control plane. Running
 // containers keep the directory with which they were started, and API servers have cached answers of an
 // etcd without data.
-func (r *Report) mount() (steps []Step) {
+func (r *Report) mount() (steps []step) {
 	for _, m := range r.Unmounted {
 		if m.Unknown != "" {
 			return commands("findmnt --fstab; findmnt -T " + hint.Path(r.Data.Path)) // these commands only show the configuration
 		}
 		if m.Command == "" {
-			steps = append(steps, Step{Do: DoNote, Arg: "mount the file system for " + m.Path + " on " + r.Hostname + ", then"})
+			steps = append(steps, task("mount the file system for "+m.Path+" on "+r.Hostname+", then"))
 			continue
 		}
-		steps = append(steps, Step{Do: DoOn, Arg: m.Command})
+		steps = append(steps, do(decision.Shell{Command: m.Command}))
 	}
 
 	if restart := r.Etcd.Runner().Command(nodesetup.Restart); restart != "" {
-		return append(steps, Step{Do: DoOn, Arg: restart})
+		return append(steps, do(decision.Shell{Command: restart}))
 	}
 	return append(steps, commands(r.restartContainers(Components()...), restartKubelet)...)
 }
@@ -133,7 +131,7 @@ func (j nodeJudge) mounted() (Advice, bool) {
 		return Advice{}, false
 	}
 	if !j.Role.HasEtcd() {
-		return advise(StateUnknown, j.unmountedClause()+". Mount it, and check the status again.", append(j.mount(), Step{Do: DoStatus})...)
+		return advise(StateUnknown, j.unmountedClause()+". Mount it, and check the status again.", append(j.mount(), lookAgain())...)
 	}
 	state := StateDown
 	if j.runsUnasked() {

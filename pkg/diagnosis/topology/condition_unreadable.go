@@ -9,7 +9,9 @@ import (
 
 // inspect returns the advice that shows why the data of these nodes cannot be read.
 func inspect(nodes []*Node) (a advice) {
-	a.On(decision.ShowData, names(nodes)...)
+	for _, n := range nodes {
+		a.On(decision.Shell{Command: "ls -la " + hint.Path(n.Report.Data.Path)}, n.Name)
+	}
 	return a
 }
 
@@ -24,7 +26,7 @@ func (c *ControlPlane) unreadable() *decision.Decision {
 	}
 
 	a := inspect(closed)
-	a.Then(decision.Status)
+	a.Add(lookAgain())
 	d := closed[0].Report.Data
 	a.Sayf("The data of %s cannot be read, and the advice depends on it: %s. Find out why, and check the status again.", list(closed), cmp.Or(d.Error, d.DatabaseError))
 	if !c.inPods() && len(c.Nodes) > 1 {

@@ -26,9 +26,9 @@ func (c *ControlPlane) runsUnknown() *decision.Decision {
 
 	var a advice
 	for _, n := range nodes {
-		a.Add(decision.Command, n.Name, lookAtRuns)
+		a.On(decision.Shell{Command: lookAtRuns}, n.Name)
 	}
-	a.Then(decision.Status)
+	a.Add(lookAgain())
 	a.Sayf("The restore journals on %s cannot be read: %s.", list(nodes), nodes[0].Report.RunsError)
 	a.Say("A restore may be unfinished there. Find out why, and check the status again.")
 	return a.In(StateUnknown)

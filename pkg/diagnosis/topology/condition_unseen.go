@@ -17,7 +17,7 @@ func (c *ControlPlane) external() *decision.Decision {
 	var a advice
 	a.Say(c.unusableSentences()...)
 	a.Sayf("etcd runs on other hosts: the API servers use %s. Connect to these hosts, too.", strings.Join(urls, ", "))
-	a.Add(decision.Ask, "", strings.Join(hostsOf(urls), " "))
+	a.Then(decision.Ask{Hosts: hostsOf(urls)})
 	return a.In(StateExternal)
 }
 
@@ -36,11 +36,11 @@ func (c *ControlPlane) unseen() *decision.Decision {
 	case c.apart && len(c.Nodes) > 0:
 		return c.clientsOnly()
 	case c.Kubernetes != nil && c.Kubernetes.Emptied:
-		a.Then(decision.Ask)
+		a.Then(decision.Ask{})
 		a.Say("The API server answers, but its cluster has neither a control-plane node nor a kubeadm configuration: the data may be lost. Connect to the nodes over ssh.")
 		return a.In(StateLost)
 	case c.Kubernetes != nil && c.Kubernetes.Outside:
-		a.Then(decision.Ask)
+		a.Then(decision.Ask{})
 		a.Say("The API server answers, but does not run on a node of the cluster: connect to its machines over ssh.")
 	case len(c.newMachines()) > 0:
 		return c.onlyNewMachines()
@@ -61,8 +61,6 @@ func (c *ControlPlane) memberless() *decision.Decision {
 		return c.onlyNewMachines()
 	}
 
-	a := advice{Goal: decision.ToRestore}
-	a.Add(decision.Plan, "", c.BestSnapshot())
-	a.Say("etcd is down, and its members are unknown.")
-	return a.In(StateDown)
+	unknown := saying("etcd is down, and its members are unknown.")
+	return c.restore(restoring{state: StateDown, earlier: unknown, snapshot: c.BestSnapshot()}).In(StateDown)
 }

@@ -6,8 +6,6 @@ import (
 
 	"github.com/coreos/go-semver/semver"
 	"github.com/dustin/go-humanize/english"
-
-	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 )
 
 // unstarted reports whether a member was added and its etcd was never started. A started member
@@ -52,14 +50,13 @@ func (c *ControlPlane) startFirst(nodes []*Node) (a advice) {
 
 	added := fmt.Sprintf("%s %s added, and etcd was never started there", list(nodes), english.PluralWord(len(nodes), "was", "were"))
 	if c.Verdict.Serving < c.Verdict.Quorum {
-		a.Note("start etcd on " + list(nodes) + ", then")
-		a.Then(decision.Status)
+		a.Add(task("start etcd on " + list(nodes) + ", then"))
+		a.Add(lookAgain())
 		a.Sayf("%s: start it, because the other members are not a quorum.", added)
 		return a
 	}
 
-	a.Note("unless " + list(nodes) + " " + english.PluralWord(len(nodes), "is", "are") + " joining now")
-	a.Append(removeMembers(nodes...))
+	a.OnlyIf("unless "+list(nodes)+" "+english.PluralWord(len(nodes), "is", "are")+" joining now", removeMembers(nodes...))
 	a.Sayf("%s: start it, or remove %s.", added, english.PluralWord(len(nodes), "it", "them"))
 	return a
 }

@@ -142,6 +142,7 @@ func New(input Input, choice Choice) (*ControlPlane, error) {
 	c.find(input)
 	c.judge(input)
 	c.addClients()
+	c.guard()
 	return c, nil
 }
 

@@ -1,7 +1,6 @@
 package topology_test
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -61,12 +60,12 @@ func TestFileActions(t *testing.T) {
 		}
 
 		var got []string
-		all := newPlane(t, input, topology.Choice{}).Decision().Actions
+		all := verdictOf(newPlane(t, input, topology.Choice{})).Steps
 		for _, a := range all {
-			if slices.Contains(fileActions, a.Kind) {
-				got = append(got, strings.TrimSpace(fmt.Sprint(a.Kind, " ", a.Arg)))
+			if changesFiles(a.Do) {
+				got = append(got, strings.TrimSpace(a.Do.Traits().Name+" "+textOf(a)))
 			}
-			if a.Is(decision.RestartComponent) && a.Arg == "etcd" {
+			if a.Do == (decision.Restart{Component: "etcd"}) {
 				t.Errorf("%s: etcd is restarted", tc.situation)
 			}
 		}
@@ -92,13 +91,13 @@ func TestRestartsAfterRenewal(t *testing.T) {
 
 		plane := newPlane(t, input, topology.Choice{})
 		var got []string
-		for _, a := range plane.Decision().Actions {
-			if a.Is(decision.RestartComponent) {
-				got = append(got, a.Arg)
+		for _, a := range plane.Decision().Steps {
+			if restart, is := a.Do.(decision.Restart); is {
+				got = append(got, restart.Component)
 			}
 		}
 		if strings.Join(got, " ") != want || !strings.HasPrefix(plane.Verdict.Message, "On cp1, 1 certificate has expired") {
-			t.Errorf("%s: %s: %v", due, plane.Verdict.Message, plane.Decision().Actions)
+			t.Errorf("%s: %s: %v", due, plane.Verdict.Message, plane.Decision().Steps)
 		}
 	}
 }
@@ -113,13 +112,17 @@ func TestMalformedManifestIsRewritten(t *testing.T) {
 	r.Manifests.Components = slices.DeleteFunc(r.Manifests.Components, func(c topology.Component) bool { return c.Name == "kube-apiserver" })
 	r.Manifests.Components = append(r.Manifests.Components, topology.Component{Name: "kube-apiserver", Error: "not YAML"})
 
-	all := newPlane(t, input, topology.Choice{}).Decision().Actions
-	if want := (decision.Action{Kind: decision.RestoreManifest, Node: "cp1", Arg: "kube-apiserver"}); len(all) == 0 || all[0] != want {
+	all := newPlane(t, input, topology.Choice{}).Decision().Steps
+	if len(all) == 0 || words(all)[0] != "restore manifest cp1 kube-apiserver" {
 		t.Errorf("the actions are %v", all)
 	}
 }
 
-var fileActions = []decision.Kind{
-	decision.RenewCertificates, decision.CreateCertificate, decision.RestoreManifest, decision.RevertManifest, decision.MoveStray,
-	decision.SetFlag, decision.SetDataDir, decision.ChangeAddress, decision.PublishDataDir, decision.PublishAddress,
+func changesFiles(a decision.Action) bool {
+	switch a.(type) {
+	case decision.RenewCertificates, decision.CreateCertificate, decision.RestoreManifest, decision.RevertManifest, decision.MoveStray,
+		decision.SetFlag, decision.SetDataDir, decision.ChangeAddress, decision.PublishDataDir, decision.PublishAddress:
+		return true
+	}
+	return false
 }

@@ -26,7 +26,7 @@ func (c *ControlPlane) NeedsUser() bool {
 
 	lasting := []Kind{NodeUnregistered, nodeUnlabeled, NodeUnhealthy, KubernetesOther, MembersForgot, versionsDiffer}
 	return slices.ContainsFunc(c.Findings, func(f Finding) bool {
-		return slices.Contains(lasting, f.Kind) || len(f.actions) > 0
+		return slices.Contains(lasting, f.Kind) || len(f.steps) > 0
 	})
 }
 

@@ -12,7 +12,7 @@
 // New depends only on its input, which package collect gathers. It does not contact any server.
 //
 // The files facts*.go derive facts from the reports. Each file condition_*.go returns a decision for one problem, in the order
-// of catalogue.go. The files words_*.go make the commands and the sentences from it.
+// of catalogue.go. guards*.go mark the steps that must not be taken, and words_*.go have commands and sentences.
 //
 // split.go describes a control plane whose nodes have the data of several clusters, as after a restore by hand on each node.
 //

@@ -221,9 +221,9 @@ func follow(t *testing.T, w *world) {
 	story := ""
 	for range 20 {
 		c := w.look(t)
-		v := c.Verdict
+		v := verdictOf(c)
 		story += fmt.Sprintf("\n  %s\n    %s: %s\n    > %s", w, strings.ToUpper(v.State), v.Message, strings.Join(words(v.Steps), "\n    > "))
-		if v.State == topology.StateHealthy && !slices.Contains(v.Steps, topology.Step{Do: topology.DoCheck}) {
+		if v.State == topology.StateHealthy && !c.Decision().Has(decision.Is[decision.Check]) {
 			seen := 0
 			for _, n := range c.Nodes {
 				if n.Report != nil {
@@ -266,96 +266,110 @@ func (w *world) restoredAnswers() bool {
 func (w *world) obey(t *testing.T, c *topology.ControlPlane) (person bool, wrong string) {
 	t.Helper()
 	before, skip, exempt := w.String(), false, false
-	for _, s := range c.Verdict.Steps {
+	all := verdictOf(c).Steps
+	for rest := all; len(rest) > 0; {
+		s := rest[0]
+		rest = rest[1:]
+
 		i := -1
-		if s.Node != "" {
-			i = w.machine(s.Node)
+		if s.On != "" {
+			i = w.machine(s.On)
 		}
-		if strings.Contains(s.Arg, "control-plane-lost") {
+		if strings.Contains(textOf(s), "control-plane-lost") {
 			return true, ""
 		}
-		if s.Do == topology.DoNote {
-			only := strings.HasPrefix(s.Arg, "only ")
+		if decision.Is[decision.Task](s) {
+			only := strings.HasPrefix(textOf(s), "only ")
 			if skip && exempt && !only { // the condition ends where the next one begins
 				continue
 			}
 			exempt = only
-			if (only || s.Arg == "if that does not help") && w.String() != before {
+			if (only || textOf(s) == "if that does not help") && w.String() != before {
 				return false, ""
 			}
-			for _, i := range w.named(s.Arg) {
+			for _, i := range w.named(textOf(s)) {
 				old := w.restoredAnswers() && !slices.Contains(w.restored, i) && w.leftOut() <= len(w.fates)/2 // otherwise the others serve the old data anyway
-				if old && w.has(i, "off") && strings.Contains(s.Arg, "power on ") {
+				if old && w.has(i, "off") && strings.Contains(textOf(s), "power on ") {
 					return false, fmt.Sprintf("cp%d is powered on with its old data", i+1)
 				}
 			}
-			if skip = only && !w.anyGone(s.Arg); !skip {
-				w.note(s.Arg)
+			if skip = only && !w.anyGone(textOf(s)); !skip {
+				w.note(textOf(s))
 			}
-			if starts(s.Arg) {
-				skip = w.anyGone(s.Arg)
+			if starts(textOf(s)) {
+				skip = w.anyGone(textOf(s))
 			}
 			continue
 		}
-		if s.Do == topology.DoOn {
+		if decision.Is[decision.Shell](s) {
 			w.asked = i
 		}
 		if skip {
 			continue
 		}
-		switch s.Do {
-		case topology.DoStatus, topology.DoWatch:
+		if s.IsFix() && !decision.Is[decision.RemoveMember](s) {
+			if !w.fix(i, s.Do) {
+				rest = append(topologytest.List(s.Otherwise), rest...)
+			}
+			continue
+		}
+		switch s.Do.(type) {
+		case decision.Status, decision.Wait:
 			w.wait()
 			if w.String() != before {
 				return false, ""
 			}
-		case topology.DoCheck:
+		case decision.Check:
 			w.general = append(w.general, "checked")
 			return false, ""
-		case topology.DoAsk:
+		case decision.Ask:
 			for i := range w.fates {
 				w.cure(i, "not asked", "without a pod")
 			}
 			return false, ""
-		case topology.DoLogin: // the output of ssh shows the cause, and the user fixes it
+		case decision.Login: // the output of ssh shows the cause, and the user fixes it
 			w.cure(i, "without a login", "behind a firewall")
-		case topology.DoLeaveOut:
+		case decision.LeaveOut:
 			if w.serves(-1, true) {
 				return false, "a cluster that serves is to be restored"
 			}
 			w.restore()
 			return len(w.restored) == 0, ""
-		case topology.DoRejoin:
+		case decision.Recover: // it replaces the data of a node, and starts its kubelet
+			for _, s := range decision.All(c.Decision().Steps) {
+				if rejoin, is := s.Do.(decision.Rejoin); is && rejoin.StartsKubelet {
+					w.renew(w.machine(s.On))
+				}
+			}
+		case decision.Rejoin, decision.GiveUp:
 			switch {
 			case w.member(i) && w.has(i, sound()...):
-				return false, "the data of " + s.Node + " are intact, and it is to rejoin"
+				return false, "the data of " + s.On + " are intact, and it is to rejoin"
 			case w.has(i, "reset", "reinstalled", "without a manifest"):
-				return false, "rejoin is refused without a manifest: " + s.Node
+				return false, "rejoin is refused without a manifest: " + s.On
 			case w.has(i, "no kubelet"):
-				return false, "rejoin is refused without a kubelet: " + s.Node
+				return false, "rejoin is refused without a kubelet: " + s.On
 			case !w.serves(i, true) && !w.serves(i, false):
-				return false, "there is nothing that could be joined by " + s.Node
+				return false, "there is nothing that could be joined by " + s.On
 			case w.takesPart(i) && !w.has(i, "differs", "holds other data"):
-				return false, s.Node + " serves, and is to rejoin"
+				return false, s.On + " serves, and is to rejoin"
 			}
 			w.renew(i)
-		case topology.DoRemove:
+		case decision.RemoveMember:
 			if w.takesPart(i) && !w.serves(i, false) {
-				return false, s.Node + " is taken away before others can serve"
+				return false, s.On + " is taken away before others can serve"
 			}
 			w.cure(i, "a learner")
 			w.restored = slices.DeleteFunc(w.restored, func(j int) bool { return j == i })
 			w.fates[i] = append(w.fates[i], "removed")
-		case topology.DoEtcdctl:
-			for j := range w.fates {
-				if s.Arg == "alarm disarm" {
-					w.cure(j, "full", "differs")
-				}
+		case decision.Etcdctl:
+			if strings.HasPrefix(textOf(s), "alarm disarm") {
+				w.fix(i, decision.Disarm{})
 			}
-			if s.Arg == "defrag" && i >= 0 {
+			if textOf(s) == "defrag" && i >= 0 {
 				w.cure(i, "mostly free")
 			}
-		case topology.DoPlan:
+		case decision.Plan:
 			if w.serves(-1, true) {
 				return false, "a cluster that serves is to be restored"
 			}
@@ -370,53 +384,61 @@ func (w *world) obey(t *testing.T, c *topology.ControlPlane) (person bool, wrong
 			}
 			w.restore()
 			return len(w.restored) == 0, ""
-		case topology.DoElsewhere, topology.DoOn:
-			saves := slices.Contains(c.Verdict.Steps, topology.Step{Do: topology.DoSave})
-			if saves && strings.HasPrefix(s.Arg, stopsEtcd) {
+		case decision.Elsewhere, decision.Shell:
+			saves := slices.ContainsFunc(all, decision.Is[decision.Save])
+			if saves && strings.HasPrefix(textOf(s), stopsEtcd) {
 				w.cure(i, "hangs", "no kubelet")
 				w.fates[i] = append(w.fates[i], "stopped", "no kubelet")
-			} else if w.command(i, s.Arg) {
+			} else if w.command(i, textOf(s)) {
 				return true, ""
 			}
-		case topology.DoRebuild: // the user has the snapshot
+		case decision.Rebuild: // the user has the snapshot
 			if w.serves(-1, true) {
 				return false, "a cluster that serves is to be made again"
 			}
 			return true, ""
-		case topology.DoSave:
-			if from := c.Verdict.Salvage; from != nil && s.Node == "" {
+		case decision.Save:
+			if from := c.Verdict.Salvage; from != nil && s.On == "" {
 				if j := w.machine(from.From); w.waits(j) || w.has(j, "hangs") {
 					return false, "save fails: the etcd of " + from.From + " has locked its data, and does not answer"
 				}
 			}
-		case topology.DoRecover:
-			if w.recover(c.Decision().Actions); w.String() != before {
-				return false, ""
-			}
-		case topology.DoFetch, topology.DoSalvage:
+		case decision.Salvage:
 		default:
-			return false, "nobody knows how to " + string(s.Do)
+			return false, "nobody knows how to " + s.Do.Traits().Name
 		}
 	}
-	only := !slices.ContainsFunc(c.Verdict.Steps, func(s topology.Step) bool { return s.Do != topology.DoSave })
+	only := !slices.ContainsFunc(all, func(s decision.Step) bool { return !decision.Is[decision.Save](s) })
 	decides := slices.ContainsFunc(c.Findings, func(f topology.Finding) bool {
 		return slices.Contains([]topology.Kind{topology.NodeUnhealthy, topology.KubernetesOther, topology.MembersForgot}, f.Kind)
 	})
 	return only && (decides || !strings.Contains(c.Verdict.Message, "Manual action required")), ""
 }
 
-// recover simulates those actions of recover that have no command of their own.
-func (w *world) recover(actions []decision.Action) {
-	for _, a := range actions {
-		switch {
-		case a.Is(decision.RestoreManifest) && w.cure(w.machine(a.Node), "without a manifest"):
-			w.cure(w.machine(a.Node), "stopped")
-		case a.Is(decision.MarkControlPlane):
-			w.cure(w.machine(a.Node), "without a Node")
-		case a.Is(decision.RestartComponent) && a.Arg == "etcd":
-			w.cure(w.machine(a.Node), "hangs")
+// fix simulates a fix of recover on a machine, and reports whether it has changed anything.
+func (w *world) fix(i int, fix decision.Action) bool {
+	before := w.String()
+	switch fix {
+	case decision.StartKubelet{}:
+		w.command(i, "systemctl start kubelet")
+	case decision.RestartKubelet{}, decision.StartEtcd{}:
+		w.command(i, "systemctl restart kubelet")
+	case decision.StopEtcd{}:
+		w.command(i, stopsEtcd)
+	case decision.RestoreManifest{Component: "etcd"}:
+		if w.cure(i, "without a manifest") {
+			w.cure(i, "stopped")
+		}
+	case decision.MarkControlPlane{}, decision.MarkControlPlane{Taint: true}:
+		w.cure(i, "without a Node")
+	case decision.Restart{Component: "etcd"}:
+		w.cure(i, "hangs")
+	case decision.Disarm{}:
+		for j := range w.fates {
+			w.cure(j, "full", "differs")
 		}
 	}
+	return w.String() != before
 }
 
 // stopsEtcd is the beginning of the command that stops a static pod of etcd.

@@ -28,7 +28,7 @@ func TestIntactQuorumNeedsNoRestore(t *testing.T) {
 			for _, third := range []string{"empty", "damaged", "leaderless", "out of memory"} {
 				text := fmt.Sprintf("cp1 %s, cp2 %s, cp3 %s, no API", first, second, third)
 				d := newPlane(t, topologytest.Situation(t, 3, text), topology.Choice{}).Decision()
-				if d.Goal != decision.ByHand || d.Has(decision.Plan, decision.SaveMember, decision.LeaveOut) {
+				if d.Procedure() != nil || d.Has(decision.Is[decision.Plan], decision.Is[decision.Save], decision.Is[decision.LeaveOut]) {
 					t.Errorf("%s: %+v", text, d)
 				}
 			}
@@ -41,7 +41,7 @@ func TestOlderDataDoesNotCountAsIntact(t *testing.T) {
 	for _, newer := range []string{"cp1 moved away", "snapshot"} {
 		text := "cp1 out of memory, cp1 at a lower revision, no API, " + newer
 		c := newPlane(t, topologytest.Situation(t, 1, text), topology.Choice{})
-		if !c.Decision().Has(decision.Plan) || strings.Contains(c.Verdict.Message, "no restore") {
+		if !c.Decision().Has(decision.Is[decision.Plan]) || strings.Contains(c.Verdict.Message, "no restore") {
 			t.Errorf("%s: %s", text, c.Verdict.Message)
 		}
 	}
@@ -62,8 +62,8 @@ func TestCrashingKubeletIsNotStarted(t *testing.T) {
 				continue
 			}
 
-			if c.Decision().HasOn("cp3", decision.StartKubelet) {
-				t.Errorf("%s%s: %q", text, others, words(c.Verdict.Steps))
+			if c.Decision().HasOn("cp3", decision.Is[decision.StartKubelet]) {
+				t.Errorf("%s%s: %q", text, others, words(verdictOf(c).Steps))
 			}
 		}
 	}
@@ -71,16 +71,16 @@ func TestCrashingKubeletIsNotStarted(t *testing.T) {
 
 func TestExcludedNodeIsNotStarted(t *testing.T) {
 	t.Parallel()
-	starts := []decision.Kind{
-		decision.StartKubelet, decision.RestartKubelet, decision.StartEtcd, decision.FixKubelet, decision.FixEtcd,
-		decision.FindManifest, decision.FindFiles, decision.Rejoin, decision.GiveUp,
+	starts := []func(decision.Step) bool{
+		func(s decision.Step) bool { return s.Do.Traits().By == decision.OwnNode },
+		decision.Is[decision.Manual], decision.Is[decision.Rejoin], decision.Is[decision.GiveUp],
 	}
 	for _, fate := range append(intactFates(), "empty", "damaged", "refuses", "panics", "without its kubelet's files") {
 		for _, others := range []string{"all well", "cp1 leaderless, cp2 empty, no API", "cp1 cp2 stopped, no API", "cp1 cp2 off, no API"} {
 			text := "cp3 " + fate + ", " + others
 			c := newPlane(t, topologytest.Situation(t, 3, text), topology.Choice{Exclude: []string{"cp3"}})
-			if c.Decision().HasOn("cp3", starts...) || len(c.Verdict.Steps) == 0 {
-				t.Errorf("%s: %q", text, words(c.Verdict.Steps))
+			if c.Decision().HasOn("cp3", starts...) || len(verdictOf(c).Steps) == 0 {
+				t.Errorf("%s: %q", text, words(verdictOf(c).Steps))
 			}
 		}
 	}

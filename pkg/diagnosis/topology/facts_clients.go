@@ -48,9 +48,9 @@ func (c *ControlPlane) mayHaveNode(n *Node) bool {
 	return c.Kubernetes == nil || c.Kubernetes.Unproven || n.Ready != nil
 }
 
-// deleteNode returns the advice that deletes a Node from Kubernetes.
-func (c *ControlPlane) deleteNode(name string) advice {
-	return byHand("", c.kubectlStep("delete node "+hint.Path(name)))
+// deleteNode returns the step that deletes a Node from Kubernetes.
+func (c *ControlPlane) deleteNode(name string) step {
+	return c.kubectlStep("delete node " + hint.Path(name))
 }
 
 // setClientsApart moves the clients from Nodes to clients. If all nodes with a report are clients or hosts of
@@ -161,8 +161,8 @@ func (c *ControlPlane) clientsOnly() *decision.Decision {
 		return a.In(StateUnknown)
 	}
 
-	a.Note("install etcd on " + hosts + ", with its certificates, then")
-	a.Then(decision.Status)
+	a.Add(task("install etcd on " + hosts + ", with its certificates, then"))
+	a.Add(lookAgain())
 	a.Say("The etcd hosts answer, but have neither etcd nor its data. Install etcd there again, and restore an archive or a snapshot.")
 	return a.In(StateLost)
 }

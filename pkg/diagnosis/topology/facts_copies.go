@@ -130,3 +130,11 @@ func bestSpare(all []spare) spare {
 
 // BestSnapshot returns the path of the user's snapshot that loses least, or "".
 func (c *ControlPlane) BestSnapshot() string { return bestSpare(c.snapshots()).file }
+
+// Backup returns the user's backup if it is from this cluster, or else nil.
+func (c *ControlPlane) Backup() *Snapshot {
+	if c.backup == nil || c.isOtherCluster(*c.backup) {
+		return nil
+	}
+	return c.backup
+}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcd-restore/etcd-restore/pkg/restore/datacopy"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
@@ -38,13 +39,39 @@ func (c *ControlPlane) damaged() []*Node {
 	return c.where(func(n *Node) bool { return n.Report != nil && !n.Excluded && n.Report.damage() != "" })
 }
 
-// DataAtRisk returns clauses about the damage that the nodes report, or "" if there is none, or if a quorum serves undisputed
-// data that can replace it.
-func (c *ControlPlane) DataAtRisk() string {
-	if c.quorate() && !c.Divergent {
-		return ""
+// WouldServe returns the member with the best of the data that the cluster has if nothing is restored or replaced, or nil. doubt is
+// a clause if it is not known that this data serves, and that it is complete.
+func (c *ControlPlane) WouldServe() (best *Node, doubt string) {
+	members := c.keptIn(Serving)
+	serves := c.quorate() && len(members) > 0
+	if !serves {
+		members = c.keptIn(Serving, NoLeader, Hanging, NoAnswer, Stopped)
 	}
-	return strings.Join(clausesOn(c.damaged(), (*Report).damage), "; ")
+	best = datacopy.BestCopy(members, (*Node).Copy)
+
+	switch {
+	case c.Divergent:
+		return best, "the members have different data"
+	case serves:
+		return best, ""
+	case len(c.damaged()) > 0:
+		return best, strings.Join(clausesOn(c.damaged(), (*Report).damage), "; ")
+	}
+	return best, c.doubtAboutQuorum(members)
+}
+
+// doubtAboutQuorum returns a clause unless some members are a quorum that has each acknowledged write.
+func (c *ControlPlane) doubtAboutQuorum(members []*Node) string {
+	forgot := reportingIn(members, func(r *Report) bool { return r.Data.Forgotten })
+	switch text, intact := dataClause(c.keptIn(Stopped)); {
+	case len(members) == 0 || len(members) < c.Verdict.Quorum:
+		return "too few members show their data"
+	case len(members)-len(forgot) < c.Verdict.Quorum:
+		return list(forgot) + " started without the earlier data"
+	case !intact:
+		return text
+	}
+	return ""
 }
 
 // unlessDamaged returns a sentence that rules out a problem of the data. If nodes report damage, it describes that instead.

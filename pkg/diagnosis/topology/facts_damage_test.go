@@ -20,14 +20,14 @@ func TestNoVerdictDeniesDamage(t *testing.T) {
 			input := topologytest.Situation(t, 1, "cp1 "+other+", cp1 "+damage+", no API")
 			plane := newPlane(t, input, topology.Choice{})
 			messages := plane.Verdict.Message + "\n" + input.Answers[0].Report.Judge(nil).Message
-			if deniesDamage.MatchString(messages) || plane.DataAtRisk() == "" {
-				t.Errorf("%s and %s: at risk: %q\n%s", other, damage, plane.DataAtRisk(), messages)
+			if _, doubt := plane.WouldServe(); deniesDamage.MatchString(messages) || doubt == "" {
+				t.Errorf("%s and %s: at risk: %q\n%s", other, damage, doubt, messages)
 			}
 		}
 	}
 
 	for _, situation := range []string{"cp1 cp2 cp3 expired, no API", "cp1 cp2 cp3 stopped, no API", "cp3 damaged"} {
-		if risk := newPlane(t, topologytest.Situation(t, 3, situation), topology.Choice{}).DataAtRisk(); risk != "" {
+		if _, risk := newPlane(t, topologytest.Situation(t, 3, situation), topology.Choice{}).WouldServe(); risk != "" {
 			t.Errorf("%s: %s", situation, risk)
 		}
 	}
@@ -50,10 +50,10 @@ func TestNameInUseComesBeforeRejoin(t *testing.T) {
 	t.Parallel()
 	for _, situation := range []string{"cp3 empty, cp3 named cp2", "cp3 removed, cp3 empty, cp3 named cp2"} {
 		plane := newPlane(t, topologytest.Situation(t, 3, situation), topology.Choice{})
-		if plane.Decision().Has(decision.Rejoin, decision.Remove) || !strings.Contains(plane.Verdict.Message, "ETCD_NAME") {
-			t.Errorf("%s: %s: %v", situation, plane.Verdict.Message, plane.Decision().Actions)
+		if plane.Decision().Has(decision.Is[decision.Rejoin], decision.Is[decision.RemoveMember]) || !strings.Contains(plane.Verdict.Message, "ETCD_NAME") {
+			t.Errorf("%s: %s: %v", situation, plane.Verdict.Message, plane.Decision().Steps)
 		}
-		if n := plane.Node(plane.Verdict.Steps[0].Node); n.Report.Hostname != "cp3" {
+		if n := plane.Node(verdictOf(plane).Steps[0].On); n.Report.Hostname != "cp3" {
 			t.Errorf("%s: the first step is for %s", situation, n.Report.Hostname)
 		}
 	}

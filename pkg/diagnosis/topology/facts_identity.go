@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/restore/datacopy"
 )
 
@@ -94,14 +95,14 @@ func (c *ControlPlane) takeKubernetes(input Input) {
 
 // kubectlStep returns a step that changes something with kubectl. If the user's kubeconfig is not known to
 // belong to this cluster, the command runs on a serving node, with the kubeconfig of that node.
-func (c *ControlPlane) kubectlStep(args string) Step {
+func (c *ControlPlane) kubectlStep(args string) step {
 	if c.Kubernetes != nil && !c.Kubernetes.Unproven {
-		return Step{Do: DoElsewhere, Arg: hint.Kubectl("%s", args).For(c.hints)}
+		return do(decision.Elsewhere{Command: hint.Kubectl("%s", args).For(c.hints)})
 	}
 	if n := c.withServer(); n != nil {
-		return Step{Do: DoOn, Node: n.Name, Arg: n.Report.Setup.Kubectl(args)}
+		return step{On: n.Name, Do: decision.Shell{Command: n.Report.Setup.Kubectl(args)}}
 	}
-	return Step{Do: DoNote, Arg: "with a kubeconfig of this cluster, run kubectl " + args}
+	return task("with a kubeconfig of this cluster, run kubectl " + args)
 }
 
 // findOther adds a finding if the answers of an API server are ignored or doubtful.

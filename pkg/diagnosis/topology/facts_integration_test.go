@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/sample"
 )
@@ -77,14 +78,14 @@ func TestUnknownIsNotGone(t *testing.T) {
 func (w *world) requireCareful(t *testing.T, hidden string, input topology.Input) {
 	t.Helper()
 	c := newPlane(t, input, topology.Choice{})
-	v, only := c.Verdict, false
+	v, only := verdictOf(c), false
 	for _, s := range v.Steps {
-		if s.Do == topology.DoNote {
-			if s.Arg == "if that does not help" { // more facts are known by then
+		if decision.Is[decision.Task](s) {
+			if textOf(s) == "if that does not help" { // more facts are known by then
 				return
 			}
-			if !strings.HasPrefix(s.Arg, "move etcd.yaml back") { // it belongs to the last note
-				only = strings.HasPrefix(s.Arg, "only ")
+			if !strings.HasPrefix(textOf(s), "move etcd.yaml back") { // it belongs to the last note
+				only = strings.HasPrefix(textOf(s), "only ")
 			}
 			continue
 		}
@@ -96,21 +97,21 @@ func (w *world) requireCareful(t *testing.T, hidden string, input topology.Input
 }
 
 // destroys returns what a step would destroy although it is intact, or "".
-func (w *world) destroys(s topology.Step) string {
+func (w *world) destroys(s decision.Step) string {
 	i := -1
-	if s.Node != "" {
-		i = w.machine(s.Node)
+	if s.On != "" {
+		i = w.machine(s.On)
 	}
-	if strings.Contains(s.Arg, "kubectl") && strings.Contains(s.Arg, "delete node") {
-		i = w.named(s.Arg)[0]
+	if strings.Contains(textOf(s), "kubectl") && strings.Contains(textOf(s), "delete node") {
+		i = w.named(textOf(s))[0]
 	}
 	switch {
-	case s.Do == topology.DoPlan, s.Do == topology.DoRebuild:
+	case decision.Is[decision.Plan](s), decision.Is[decision.Rebuild](s):
 		if w.quorumIsIntact() {
 			return "a cluster is to be restored whose members are intact"
 		}
 	case i < 0:
-	case s.Do == topology.DoRejoin, s.Do == topology.DoRemove, takes(s), strings.Contains(s.Arg, "delete node"):
+	case decision.Is[decision.Rejoin](s), decision.Is[decision.RemoveMember](s), takes(s), strings.Contains(textOf(s), "delete node"):
 		if w.intact(i) {
 			return fmt.Sprintf("cp%d is intact", i+1)
 		}

@@ -62,9 +62,12 @@ func existing(nodes []*Node) []*Node {
 
 // MayContinue returns the names of the members that a restore leaves out, if the old cluster could continue with them. The
 // user has to assert that they are destroyed.
-func (c *ControlPlane) MayContinue() (members []string) {
+func (c *ControlPlane) MayContinue() []string { return c.toDestroy(c.Verdict.State) }
+
+// toDestroy is MayContinue for a control plane in a state.
+func (c *ControlPlane) toDestroy(state string) (members []string) {
 	left := c.mayContinue()
-	if len(left) == 0 && c.Verdict.State == StateUnknown { // they may serve with a member that does not answer, or have the only data
+	if len(left) == 0 && state == StateUnknown { // they may serve with a member that does not answer, or have the only data
 		left = names(existing(c.hiddenNodes(false)))
 	}
 	for _, name := range left {

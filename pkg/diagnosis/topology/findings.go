@@ -52,10 +52,9 @@ type Finding struct {
 	Command string `json:"command,omitempty"` // to run on the node: it fixes the problem, or shows the cause; absent if recover fixes it
 	Blocks  bool   `json:"blocks"`            // no restore can begin before it is resolved
 
-	actions []decision.Action // that fix it
-	goal    decision.Goal     // of the actions
-	remedy  string            // see problem.remedy
-	link    string            // the message without the node, if the finding is a broken link of the chain
+	steps  []step // that fix it
+	remedy string // see problem.remedy
+	link   string // the message without the node, if the finding is a broken link of the chain
 }
 
 func (c *ControlPlane) add(f Finding) { c.Findings = append(c.Findings, f) }
@@ -343,11 +342,9 @@ func (c *ControlPlane) findNames(n *Node) {
 		sameOrigin := notation.DataDirOrigin(k.DataDir) == notation.DataDirOrigin(n.Report.Data.Path) // Strays would follow the links of this machine
 		switch {
 		case sameOrigin && c.publishes(n):
-			last.actions = []decision.Action{{Kind: decision.PublishDataDir, Node: n.Name}}
+			last.steps = forNode(n.Name, do(decision.PublishDataDir{})).Steps
 		case sameOrigin:
-			fix := c.agree(n)
-			last.actions = fix.Actions
-			last.goal = fix.Goal
+			last.steps = c.agree(n).Steps
 		default:
 			last.Resolve = "correct etcd.local.dataDir in kubeadm-config, unless each kubeadm upgrade gets a patch with that directory"
 		}
@@ -363,13 +360,13 @@ func (c *ControlPlane) agree(n *Node) (a advice) {
 
 	switch {
 	case !right || n.Report.Data.WALPath != "":
-		a.Note("set etcd.local.dataDir to " + n.Report.Data.Path)
-		a.Append(byHand("", c.kubectlStep(editKubeadmConfig)))
+		a.Add(task("set etcd.local.dataDir to " + n.Report.Data.Path))
+		a.Add(c.kubectlStep(editKubeadmConfig))
 	case len(others) >= c.Verdict.Quorum:
-		a.On(decision.Rejoin, n.Name)
-		a.Goal = decision.ToRejoin
+		a.On(decision.Rejoin{}, n.Name)
+
 	default:
-		a.Note("join another control-plane node first, so that rejoin can move the data of " + n.Name)
+		a.Add(task("join another control-plane node first, so that rejoin can move the data of " + n.Name))
 	}
 	return a
 }

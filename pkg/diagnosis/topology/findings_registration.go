@@ -43,7 +43,7 @@ func (c *ControlPlane) findUnregistered(n *Node) {
 		c.addFor(n, Finding{
 			Kind:    nodeUnlabeled,
 			Message: fmt.Sprintf("the Node %s lacks the label %s, as after a failed kubeadm join", n.unlabeled.Name, ControlPlaneLabel),
-			actions: []decision.Action{c.mark(n)},
+			steps:   forNode(n.Name, c.mark(n)).Steps,
 		})
 	case n.Report != nil && !n.Report.Bare() && c.stale(n):
 		if n.Report.cleared() || n.Report.whyNoPods().needsFix() { // no restart helps, and another finding has the cause
@@ -52,18 +52,14 @@ func (c *ControlPlane) findUnregistered(n *Node) {
 		c.addFor(n, Finding{
 			Kind:    NodeUnregistered,
 			Message: fmt.Sprintf("%s is not registered as a node in Kubernetes: its kubelet registers it when it starts", n.Name),
-			actions: []decision.Action{{Kind: decision.RestartKubelet, Node: n.Name}, c.mark(n)},
+			steps:   forNode(n.Name, do(decision.RestartKubelet{}), c.mark(n)).Steps,
 		})
 	}
 }
 
-// mark returns the action that makes the Node of a member one of the control plane. The kubelet is not allowed to set that label.
+// mark returns the step that makes the Node of a member one of the control plane. The kubelet is not allowed to set that label.
 // The Node only gets kubeadm's taint if another one has it, because the cluster may run its workloads on the control plane.
-func (c *ControlPlane) mark(n *Node) decision.Action {
-	a := decision.Action{Kind: decision.MarkControlPlane, Node: n.Name}
+func (c *ControlPlane) mark(n *Node) step {
 	usual := slices.ContainsFunc(c.Kubernetes.Nodes, func(other KubeNode) bool { return other.Tainted })
-	if usual && (n.unlabeled == nil || !n.unlabeled.Tainted) {
-		a.Arg = decision.WithTaint
-	}
-	return a
+	return do(decision.MarkControlPlane{Taint: usual && (n.unlabeled == nil || !n.unlabeled.Tainted)})
 }

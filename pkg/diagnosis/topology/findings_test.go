@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
@@ -33,12 +34,11 @@ func TestFilesGone(t *testing.T) {
 			tc.data.ClusterID = r.Data.ClusterID
 			tc.data.Free = r.Data.Free
 			r.Data = tc.data
-			v := newPlane(t, input, topology.Choice{}).Verdict
-			for _, a := range []topology.Advice{r.Judge(nil), {State: v.State, Message: v.Message, Steps: v.Steps}} {
+			for _, a := range []verdict{judged(r), verdictOf(newPlane(t, input, topology.Choice{}))} {
 				if strings.Contains(a.Message, "files that are not in "+path) != tc.gone {
 					t.Errorf("%s on one of %d: %s", name, size, a.Message)
 				}
-				onlySaves := slices.Equal(a.Steps, []topology.Step{{Do: topology.DoSave}})
+				onlySaves := slices.Equal(words(a.Steps), []string{"save"})
 				if tc.gone && (a.State != topology.StateDegraded || !onlySaves) {
 					t.Errorf("%s on one of %d: %s, with the steps %v", name, size, a.State, a.Steps)
 				}
@@ -62,15 +62,15 @@ func TestOtherDataIsNamed(t *testing.T) {
 		data.Path = alone.Data.Path
 		data.Free = alone.Data.Free
 		alone.Data = data
-		if a := alone.Judge(nil); a.Steps[0].Do != topology.DoPlan {
+		if a := judged(&alone); !decision.Is[decision.Plan](a.Steps[0]) {
 			t.Errorf("%s, without other data: %s %v", name, a.Message, a.Steps)
 		}
 		moved := alone
 		moved.Data.Others = found
 		copied := alone
 		copied.BackupData = found
-		for _, a := range []topology.Advice{moved.Judge(nil), copied.Judge(nil)} {
-			if !strings.Contains(a.Message, path) || a.Steps[0].Do == topology.DoPlan {
+		for _, a := range []verdict{judged(&moved), judged(&copied)} {
+			if !strings.Contains(a.Message, path) || decision.Is[decision.Plan](a.Steps[0]) {
 				t.Errorf("%s: %s %v", name, a.Message, a.Steps)
 			}
 		}

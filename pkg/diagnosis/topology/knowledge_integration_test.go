@@ -92,7 +92,7 @@ func (w *world) onlyNewAreAsked() (some bool) {
 func requireVague(t *testing.T, w *world, whole topology.Verdict, part topology.Input, hidden string) {
 	t.Helper()
 	c := newPlane(t, part, topology.Choice{})
-	v := c.Verdict
+	v := verdictOf(c)
 	wrong := func(what string) {
 		t.Errorf("%s\n  %s: %s\n  without %s\n  %s: %s\n    > %s\n  %s", w, strings.ToUpper(whole.State), whole.Message, hidden,
 			strings.ToUpper(v.State), v.Message, strings.Join(words(v.Steps), "\n    > "), what)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
@@ -18,7 +19,7 @@ func TestLessKnowledgeOfSituations(t *testing.T) {
 	t.Parallel()
 	for _, c := range topologytest.Cases() {
 		n, text := c.Size, c.Text
-		whole := newPlane(t, topologytest.Situation(t, n, text), topology.Choice{}).Verdict
+		whole := verdictOf(newPlane(t, topologytest.Situation(t, n, text), topology.Choice{}))
 		for i := range n {
 			for name, hide := range facts() {
 				input := topologytest.Situation(t, n, text)
@@ -27,7 +28,7 @@ func TestLessKnowledgeOfSituations(t *testing.T) {
 					continue
 				}
 				hide(r)
-				v := newPlane(t, input, topology.Choice{}).Verdict
+				v := verdictOf(newPlane(t, input, topology.Choice{}))
 				if wrong := compare(whole, v); wrong != "" {
 					t.Errorf("%d nodes: %s\n  %s: %s\n    > %s\n  without %s (cp%d)\n  %s: %s\n    > %s\n  %s", n, text, whole.State, whole.Message, strings.Join(words(whole.Steps), "\n    > "),
 						name, i+1, v.State, v.Message, strings.Join(words(v.Steps), "\n    > "), wrong)
@@ -48,13 +49,11 @@ func TestLessKnowledgeOfANode(t *testing.T) {
 				if r == nil {
 					continue
 				}
-				whole := r.Judge(nil)
+				whole := judged(r)
 				hide(r)
-				v := r.Judge(nil)
-				verdict := func(a topology.Advice) topology.Verdict {
-					return topology.Verdict{State: a.State, Message: a.Message, Steps: a.Steps}
-				}
-				if wrong := compare(verdict(whole), verdict(v)); wrong != "" {
+				v := judged(r)
+
+				if wrong := compare(whole, v); wrong != "" {
 					t.Errorf("cp%d of %d nodes: %s\n  %s: %s\n  without %s\n  %s: %s\n    > %s\n  %s", i+1, n, text, whole.State, whole.Message, name,
 						v.State, v.Message, strings.Join(words(v.Steps), "\n    > "), wrong)
 				}
@@ -64,7 +63,7 @@ func TestLessKnowledgeOfANode(t *testing.T) {
 }
 
 // compare returns why v, a verdict on fewer facts, contradicts whole, or "".
-func compare(whole, v topology.Verdict) string {
+func compare(whole, v verdict) string {
 	if whole.State == topology.StateUnknown && strings.Contains(whole.Message, "No API server has answered") {
 		whole.State = topology.StateHealthy // as far as etcd is concerned
 	}
@@ -83,12 +82,14 @@ func compare(whole, v topology.Verdict) string {
 		return ""
 	}
 	for _, s := range v.Steps {
-		if s.Do == topology.DoNote { // the steps after it are conditional
+		if decision.Is[decision.Task](s) { // the steps after it are conditional
 			return ""
 		}
-		same := func(o topology.Step) bool { return o.Do == s.Do && o.Node == s.Node || takes(o) && o.Node == s.Node }
-		if (takes(s) || s.Do == topology.DoPlan) && !slices.ContainsFunc(whole.Steps, same) {
-			return fmt.Sprintf("%s %s is new", s.Do, s.Node)
+		same := func(o decision.Step) bool {
+			return o.Do.Traits().Name == s.Do.Traits().Name && o.On == s.On || takes(o) && o.On == s.On
+		}
+		if (takes(s) || decision.Is[decision.Plan](s)) && !slices.ContainsFunc(whole.Steps, same) {
+			return fmt.Sprintf("%T %s is new", s.Do, s.On)
 		}
 	}
 	return ""

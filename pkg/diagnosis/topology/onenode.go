@@ -3,7 +3,6 @@ package topology
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
@@ -15,31 +14,19 @@ import (
 type Advice struct {
 	State   string // of a Verdict
 	Message string
-	Steps   []Step // on the node
+	Steps   []decision.Step // on the node
 }
 
-func advise(state, message string, steps ...Step) (Advice, bool) {
+func advise(state, message string, steps ...step) (Advice, bool) {
 	return Advice{state, message, steps}, true
 }
 
-// commands returns steps that the user runs on the node.
-func commands(texts ...string) (steps []Step) {
-	for _, text := range texts {
-		steps = append(steps, Step{Do: DoOn, Arg: text})
+// thenLookAgain adds a new diagnosis to steps for a person. If recover takes the first one, it also prints what remains.
+func thenLookAgain(steps []step) []step {
+	if len(steps) > 0 && steps[0].IsFix() {
+		return steps
 	}
-	return steps
-}
-
-// asNode returns a node without a name that has only this report.
-func (r *Report) asNode() *Node { return &Node{Report: r} }
-
-// ownSteps returns the steps for actions on this node. If recover carries out the first one, it also prints what remains.
-func (r *Report) ownSteps(actions []decision.Action) []Step {
-	if len(actions) > 0 && automatic(actions[0]) {
-		return byRecover()
-	}
-	alone := &ControlPlane{Time: r.Time, Nodes: []Node{{Report: r}}}
-	return append(alone.StepsOf(actions...), Step{Do: DoStatus})
+	return append(steps, lookAgain())
 }
 
 // Judge returns the advice for the first condition that applies.
@@ -72,7 +59,7 @@ func (r *Report) firstAdvice(runs []Run) Advice {
 	if !r.Role.HasEtcd() {
 		serves = "etcd is serving on other hosts"
 	}
-	return Advice{StateHealthy, serves + ", and all components of this node are running.", []Step{{Do: DoSave}}}
+	return Advice{StateHealthy, serves + ", and all components of this node are running.", []step{do(decision.Save{})}}
 }
 
 // nodeJudge evaluates the conditions for one node.
@@ -96,15 +83,15 @@ func (j nodeJudge) unfinished() (Advice, bool) {
 
 	switch {
 	case r.Error != "":
-		return advise(StateUnfinished, fmt.Sprintf("%s cannot be read: %s", title, r.Error), Step{Do: DoRuns, Arg: r.Name})
+		return advise(StateUnfinished, fmt.Sprintf("%s cannot be read: %s", title, r.Error), do(decision.ShowRun{Run: r.Name}))
 	case r.Busy:
-		return advise(StateUnfinished, fmt.Sprintf("%s is in progress, %s. Let it finish.", title, at), Step{Do: DoRuns, Arg: r.Name})
+		return advise(StateUnfinished, fmt.Sprintf("%s is in progress, %s. Let it finish.", title, at), do(decision.ShowRun{Run: r.Name}))
 	case r.State == runGoingBack:
-		return advise(StateUnfinished, stopped+"It was rolling back: finish the rollback.", Step{Do: DoRollback, Arg: r.Name})
+		return advise(StateUnfinished, stopped+"It was rolling back: finish the rollback.", do(decision.Rollback{Run: r.Name}))
 	case r.Committed:
-		return advise(StateUnfinished, stopped+"It can no longer be rolled back: finish it.", Step{Do: DoResume, Arg: r.Name})
+		return advise(StateUnfinished, stopped+"It can no longer be rolled back: finish it.", do(decision.Resume{Run: r.Name}))
 	}
-	return advise(StateUnfinished, stopped+"Finish it, or roll it back.", Step{Do: DoResume, Arg: r.Name})
+	return advise(StateUnfinished, stopped+"Finish it, or roll it back.", do(decision.Resume{Run: r.Name}))
 }
 
 // unseen applies to users who are not root and can read almost nothing.
@@ -113,7 +100,7 @@ func (j nodeJudge) unseen() (Advice, bool) {
 	if j.Root || seesAll {
 		return Advice{}, false
 	}
-	return advise(StateUnknown, "The diagnosis needs root privileges.", Step{Do: DoStatus, Arg: "sudo"})
+	return advise(StateUnknown, "The diagnosis needs root privileges.", do(decision.Status{AsRoot: true}))
 }
 
 // state returns the state of a node that has a problem. It depends on whether its etcd serves.
@@ -134,7 +121,7 @@ func (j nodeJudge) noManifest() (Advice, bool) {
 		return Advice{}, false
 	}
 
-	steps := j.ownSteps(j.asNode().restoreManifest().Actions)
+	steps := thenLookAgain(j.restoreManifest())
 	switch {
 	case j.Data.InUse || j.etcd().IsKnown():
 		return advise(j.state(), fmt.Sprintf("etcd is running with the data in %s, but there is a problem with its manifest: %s", j.Data.Path, why), steps...)
@@ -142,7 +129,7 @@ func (j nodeJudge) noManifest() (Advice, bool) {
 		return advise(StateUnknown, fmt.Sprintf("etcd has no manifest: %s. It is not known whether it runs, because its data cannot be read: %s", why, cmp.Or(j.Data.Error, j.Data.DatabaseError)), steps...)
 	case j.Data.ConsistentIndex > 0:
 		return advise(StateDown, fmt.Sprintf("etcd is down and has no manifest: %s. Its data can be read, at revision %d, in %s.%s", why, j.Data.Revision, j.Data.Path, j.directorySentences()),
-			append(steps, Step{Do: DoNote, Arg: "only if there is no manifest"}, salvageHere(""))...)
+			append(steps, onlyIf("only if there is no manifest", do(decision.SalvageHere{})))...)
 	}
 	return advise(StateDown, fmt.Sprintf("etcd is down and has no manifest: %s", why), steps...)
 }
@@ -163,11 +150,8 @@ func (j nodeJudge) lost() (Advice, bool) {
 	return advise(StateLost, how+"."+j.directorySentences()+j.searchResult()+" Check whether the other members still have the data.", commands(hint.Plugin("status").String())...)
 }
 
-// salvageHere returns the step that makes a snapshot from the data of the node.
-func salvageHere(flags string) Step { return Step{Do: DoSave, Arg: "--source data-dir" + flags} }
-
 func (j nodeJudge) etcdDown() (Advice, bool) {
-	down := func(message string, steps ...Step) (Advice, bool) { return advise(StateDown, message, steps...) }
+	down := func(message string, steps ...step) (Advice, bool) { return advise(StateDown, message, steps...) }
 	d := j.Data
 	switch {
 	case j.Health.Serves:
@@ -175,9 +159,9 @@ func (j nodeJudge) etcdDown() (Advice, bool) {
 	case j.blank():
 		return down(fmt.Sprintf("etcd has started without its data: %s contains no keys. Check whether the other members still have the data.", d.Path), commands(hint.Plugin("status").String())...)
 	case j.Health.OtherCA:
-		return advise(StateUnknown, "etcd is running, but refuses the valid certificates on the disk. "+otherCAAdvice, append([]Step{{Do: DoNote, Arg: otherCANote}}, j.restart()...)...)
+		return advise(StateUnknown, "etcd is running, but refuses the valid certificates on the disk. "+otherCAAdvice, onlyIf(otherCANote, j.restart()...))
 	case j.etcd().IsKnown():
-		return down("etcd is running without a leader: too few members are up. Check node status on the others: "+strings.Join(j.peers(), ", "), Step{Do: DoSave})
+		return down("etcd is running without a leader: too few members are up. Check node status on the others: "+strings.Join(j.peers(), ", "), do(decision.Save{}))
 	case d.InUse && j.whyStopped().explainsHanging():
 		return j.stopped()
 	case d.InUse && j.etcd().IsUnknown():
@@ -197,7 +181,7 @@ func (j nodeJudge) etcdDown() (Advice, bool) {
 	case d.NoLog:
 		return j.needsRestore(fmt.Sprintf("etcd is down, and its WAL is missing: %s. Its database can be read, at revision %d.", d.DatabaseError, d.Revision))
 	case d.DatabaseError != "":
-		return down("etcd is down, and its data is damaged: "+d.DatabaseError, salvageHere(" --allow-partial"))
+		return down("etcd is down, and its data is damaged: "+d.DatabaseError, do(decision.SalvageHere{Partial: true}))
 	}
 	return j.stopped()
 }
@@ -205,17 +189,17 @@ func (j nodeJudge) etcdDown() (Advice, bool) {
 // needsRestore returns the advice for a member whose own data is unusable. If the node has other data, the advice is
 // recover, because that data may be newer than the user's snapshot.
 func (j nodeJudge) needsRestore(message string) (Advice, bool) {
-	var steps []Step
+	var steps []step
 	if len(j.Directories()) > 0 {
 		message = strings.TrimSuffix(message, ".") + "." + j.directorySentences() + " That data may be newer than your backup."
-		steps = append(byRecover(), Step{Do: DoNote, Arg: "or, if you do not need that data"})
+		steps = append(byRecover(), task("or, if you do not need that data"))
 	}
 	if searched := j.searchResult(); searched != "" {
 		message = strings.TrimSuffix(message, ".") + "." + searched
 	}
-	steps = append(steps, Step{Do: DoPlan}, Step{Do: DoRun})
+	steps = append(steps, do(decision.Plan{}), do(decision.RestoreHere{}))
 	if j.ran(layout.EtcdOnly) && !j.Etcd.Runner().LikeKubeadm() { // only kubeadm's static pod shows that Kubernetes uses this etcd
-		steps = append(steps, Step{Do: DoNote, Arg: "or, for an etcd without Kubernetes"}, Step{Do: DoElsewhere, Arg: restoreByHand(j.Etcd.InitialCluster)})
+		steps = append(steps, task("or, for an etcd without Kubernetes"), do(decision.Elsewhere{Command: restoreByHand(j.Etcd.InitialCluster)}))
 	}
 	return advise(StateDown, message, steps...)
 }
@@ -227,7 +211,7 @@ func (j nodeJudge) elsewhere() (Advice, bool) {
 		return Advice{}, false
 	}
 
-	see := []Step{{Do: DoNote, Arg: "on the etcd hosts"}, {Do: DoStatus}}
+	see := []step{task("on the etcd hosts"), lookAgain()}
 	uses := fmt.Sprintf("The API server uses etcd on other hosts: %s. ", strings.Join(j.APIServer.EtcdServers, ", "))
 	bad := j.badCertificates()
 	h := j.Health
@@ -239,7 +223,7 @@ func (j nodeJudge) elsewhere() (Advice, bool) {
 	case j.etcd().IsKnown():
 		return advise(StateUnknown, uses+"No reachable member has a leader.", see...)
 	case len(bad) > 0:
-		return advise(StateUnknown, uses+"It is not known whether etcd is up: "+bad[0].message, slices.Compact(append(bad[0].steps, Step{Do: DoStatus}))...)
+		return advise(StateUnknown, uses+"It is not known whether etcd is up: "+bad[0].message, append(bad[0].steps, lookAgain())...)
 	}
 	return advise(StateUnknown, uses+"It is not known whether etcd is up: "+j.Health.Error, see...)
 }

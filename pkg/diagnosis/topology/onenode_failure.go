@@ -1,6 +1,10 @@
 package topology
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+)
 
 // settingsUnknown returns the advice for a stopped etcd whose flags cannot be read. Its data directory is a guess then, so
 // missing files prove nothing.
@@ -24,9 +28,9 @@ func (j nodeJudge) stopped() (Advice, bool) {
 		message = "etcd is crash-looping" + j.component("etcd").Container.saying()
 	}
 
-	steps := j.ownSteps(j.asNode().start().Actions)
+	steps := thenLookAgain(j.start())
 	if j.mayEndForData() || j.rejected() && why != memberRemoved || j.Data.Unchecked != "" {
-		steps = append(steps, Step{Do: DoNote, Arg: "if that does not help"}, salvageHere(""))
+		steps = append(steps, onlyIf("if that does not help", do(decision.SalvageHere{})))
 	}
 	return advise(StateDown, fmt.Sprintf("%s. Its data can be read, at revision %d.", message, j.Data.Revision), steps...)
 }

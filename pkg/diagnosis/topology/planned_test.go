@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderestore"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
@@ -17,10 +18,10 @@ import (
 
 // plan gives the nodes to the checks of the real command plan, with the flags that status prints for step s of the
 // verdict on advised. It returns the refusal, or nil.
-func plan(t *testing.T, nodes topology.Input, advised *topology.ControlPlane, s topology.Step) error {
+func plan(t *testing.T, nodes topology.Input, advised *topology.ControlPlane, s decision.Step) error {
 	t.Helper()
 	excluded, destroyed := advised.ToLeaveOut()
-	excluded, destroyed = slices.Concat(excluded, strings.Fields(s.Node)), slices.Concat(destroyed, strings.Fields(s.Node))
+	excluded, destroyed = slices.Concat(excluded, strings.Fields(s.On)), slices.Concat(destroyed, strings.Fields(s.On))
 	c, err := topology.New(nodes, topology.Choice{Exclude: excluded, Destroyed: destroyed})
 	if err != nil {
 		return err
@@ -55,7 +56,7 @@ func plan(t *testing.T, nodes topology.Input, advised *topology.ControlPlane, s 
 func TestPlanAcceptsSeveralClusters(t *testing.T) {
 	t.Parallel()
 	for name, tc := range casesOfSeveralClusters(t) {
-		if err := plan(t, tc.input, newPlane(t, tc.input, topology.Choice{}), topology.Step{}); err != nil {
+		if err := plan(t, tc.input, newPlane(t, tc.input, topology.Choice{}), decision.Step{}); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
@@ -27,9 +28,9 @@ func TestAdviceInPods(t *testing.T) {
 		for _, f := range plane.Findings {
 			texts = append(texts, f.Message, f.Resolve, f.Command)
 		}
-		for _, s := range plane.Verdict.Steps {
-			if s.Do != topology.DoOn || s.Arg == "poweroff" { // a command for a host becomes one that inspects the pod
-				texts = append(texts, s.Arg)
+		for _, s := range verdictOf(plane).Steps {
+			if !decision.Is[decision.Shell](s) || textOf(s) == "poweroff" { // a command for a host becomes one that inspects the pod
+				texts = append(texts, textOf(s))
 			}
 		}
 		if at := slices.IndexFunc(texts, needsHost.MatchString); at >= 0 {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
@@ -43,9 +44,9 @@ func TestStepsFitTheNode(t *testing.T) {
 		}
 		plane, err := topology.New(input, topology.Choice{})
 		kit.Must(t, err)
-		for _, s := range plane.Verdict.Steps {
-			if s.Do == topology.DoOn {
-				all.WriteString(" " + s.Arg + "\n")
+		for _, s := range (decision.Reader{ByHand: true, Tried: decision.All(plane.Decision().Steps)}).List(plane.Decision().Steps) {
+			if decision.Is[decision.Shell](s) {
+				all.WriteString(" " + textOf(s) + "\n")
 			}
 		}
 	}

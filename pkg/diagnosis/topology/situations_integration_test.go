@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
@@ -44,7 +45,7 @@ func TestNothingRash(t *testing.T) {
 
 func requireCareful(t *testing.T, text string, c *topology.ControlPlane) {
 	t.Helper()
-	v := c.Verdict
+	v := verdictOf(c)
 	wrong := func(format string, args ...any) {
 		t.Errorf("%s\n  %s: %s\n  %q\n  %s", text, v.State, v.Message, words(v.Steps), fmt.Sprintf(format, args...))
 	}
@@ -67,17 +68,17 @@ func requireCareful(t *testing.T, text string, c *topology.ControlPlane) {
 		wrong("%d nodes serve other data", strangers)
 	}
 	for i, s := range v.Steps {
-		n := c.Node(s.Node)
+		n := c.Node(s.On)
 		switch {
 		case takes(s) && !serveWithout(c, n) && (n == nil || n.State != topology.Emptied): // the node does not serve data
-			wrong("%s is taken away, and nobody knows that the others serve without it", s.Node)
-		case s.Do == topology.DoRejoin && n != nil && n.Report != nil && n.Report.Restored != nil:
-			wrong("the restored data of %s are to go", s.Node)
-		case s.Do == topology.DoRemove && n != nil && n.Voter() && n.State == topology.Serving && !c.Divergent:
-			wrong("%s serves, and is to be removed", s.Node)
-		case s.Do == topology.DoRemove && i == 0 && !strings.Contains(text, s.Node+" re"): // the node was reset or reinstalled
+			wrong("%s is taken away, and nobody knows that the others serve without it", s.On)
+		case decision.Is[decision.Rejoin](s) && n != nil && n.Report != nil && n.Report.Restored != nil:
+			wrong("the restored data of %s are to go", s.On)
+		case decision.Is[decision.RemoveMember](s) && n != nil && n.Voter() && n.State == topology.Serving && !c.Divergent:
+			wrong("%s serves, and is to be removed", s.On)
+		case decision.Is[decision.RemoveMember](s) && i == 0 && !strings.Contains(text, s.On+" re"): // the node was reset or reinstalled
 			wrong("a member is to be removed before anything else was tried")
-		case s.Do == topology.DoPlan && v.State != topology.StateSplit && serveWithout(c, nil):
+		case decision.Is[decision.Plan](s) && v.State != topology.StateSplit && serveWithout(c, nil):
 			wrong("a cluster that serves is to be restored")
 		}
 	}
@@ -87,12 +88,12 @@ func requireCareful(t *testing.T, text string, c *topology.ControlPlane) {
 }
 
 // takes reports whether a step removes a node, its vote or its data.
-func takes(s topology.Step) bool {
-	switch s.Do {
-	case topology.DoRejoin, topology.DoRemove:
+func takes(s decision.Step) bool {
+	switch s.Do.(type) {
+	case decision.Rejoin, decision.GiveUp, decision.RemoveMember:
 		return true
-	case topology.DoOn:
-		return s.Arg == "poweroff" || strings.HasPrefix(s.Arg, "mv -n /var/lib/etcd") || strings.HasPrefix(s.Arg, "kubeadm join")
+	case decision.Shell:
+		return textOf(s) == "poweroff" || strings.HasPrefix(textOf(s), "mv -n /var/lib/etcd") || strings.HasPrefix(textOf(s), "kubeadm join")
 	}
 	return false
 }

@@ -20,7 +20,7 @@ const (
 	StateLost       = "lost"       // etcd serves, and the cluster's data was deleted from it
 )
 
-// Verdict summarizes the state of the control plane and contains the next steps.
+// Verdict summarizes the state of the control plane. Decision has the next steps.
 type Verdict struct {
 	State     string   `json:"state"`
 	Message   string   `json:"message"`
@@ -29,7 +29,6 @@ type Verdict struct {
 	Serving   int      `json:"serving"`
 	Salvage   *Salvage `json:"salvage,omitempty"` // if no quorum serves
 	Snapshots []Loss   `json:"snapshots"`
-	Steps     []Step   `json:"-"` // for a user without recover; see remedy.Steps
 
 	// If the steps have a restore: the other sources that the nodes know.
 	Archive string `json:"-"` // URL, with the moment before an empty cluster began
@@ -63,7 +62,6 @@ func (c *ControlPlane) judge(input Input) {
 	v := &c.Verdict
 	v.State = d.State
 	v.Message = strings.Join(d.Reasons, " ")
-	v.Steps = c.StepsOf(d.Actions...)
 	v.OnlyChecked = d.OnlyChecked
 	v.OnlyUnproven = d.OnlyUnproven && d.State == StateUnknown
 	if d.ComparesMembers {

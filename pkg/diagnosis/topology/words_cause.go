@@ -119,28 +119,30 @@ func stoppedClauses(stopped []*Node) []string {
 }
 
 // fixKubelet returns the steps after which a kubelet runs that a start alone would not bring back.
-func (r *Report) fixKubelet() []Step {
+func (r *Report) fixKubelet() []step {
 	runtime := nodesetup.RuntimeUnit(r.Runtime.Endpoint)
 	switch r.whyNoPods() {
 	case runtimeMasked:
-		return commands("systemctl unmask " + runtime)
+		return fixThen("", "", "systemctl unmask "+runtime)
 	case runtimeCrashing:
 		return fixThen("journalctl -n 50 -u "+runtime, "fix the error of "+runtime, reloadUnits, "systemctl restart "+runtime, restartKubelet)
 	case runtimeSilent:
 		const fix = "enable the runtime's CRI plugin (containerd: disabled_plugins), or correct the kubelet's containerRuntimeEndpoint"
 		return fixThen("journalctl -n 50 -u "+runtime, fix, "systemctl restart "+runtime, restartKubelet)
+	case swapIsOn:
+		return fixThen("swapon --show", "turn swap off, also for the next boot", restartKubelet)
 	case kubeletMasked:
-		return commands("systemctl unmask kubelet") // recover starts it then
+		return fixThen("", "", "systemctl unmask kubelet") // recover starts it then
 	}
 	return fixThen(kubeletLog, "fix the kubelet's error", reloadUnits, restartKubelet)
 }
 
 // fix returns the steps after which a component runs whose starts fail.
-func (p program) fix() []Step {
+func (p program) fix() []step {
 	own := p.facts()
 	switch p.whyDown() {
 	case unitMasked:
-		return commands("systemctl unmask " + hint.Path(p.settings()))
+		return fixThen("", "", "systemctl unmask "+hint.Path(p.settings()))
 	case imageTooOld:
 		return p.edit("go back to etcd " + p.failure().DataVersion)
 	case imageMissing:
@@ -181,14 +183,8 @@ func (p program) fix() []Step {
 	return fixThen(p.logs(p.name), "fix "+p.name+"'s error (its flags are in "+p.settings()+")", p.retry()...)
 }
 
-// fixThen returns a command that shows a problem, a note about the fix, and the commands after the fix.
-func fixThen(show, fix string, then ...string) []Step {
-	steps := append(commands(show), Step{Do: DoNote, Arg: fix + ", then"})
-	return append(steps, commands(then...)...)
-}
-
 // edit returns the steps that change a setting of the component.
-func (p program) edit(change string) []Step {
+func (p program) edit(change string) []step {
 	if p.runner(p.name).ByKubelet() { // it starts the changed pod immediately
 		return fixThen(p.show(), change)
 	}

@@ -21,23 +21,23 @@ func (c *ControlPlane) renew(nodes []*Node) advice {
 	for _, n := range slices.DeleteFunc(slices.Clone(nodes), c.canRenew) {
 		for _, s := range n.Report.renewal() {
 			switch {
-			case s.Do == DoStatus:
-			case s.Do == DoNote && caExpired(n.Report.old()): // all nodes have the same CA
-				a.AppendNew(byHand(n.Name, s))
+			case decision.Is[decision.Status](s):
+			case decision.Is[decision.Task](s) && caExpired(n.Report.old()): // all nodes have the same CA
+				a.AppendNew(taking(s))
 			default:
-				a.Append(byHand(n.Name, s))
+				a.Append(forNode(n.Name, s))
 			}
 		}
 	}
-	a.Then(decision.Status)
+	a.Add(lookAgain())
 	return a
 }
 
 // renewal returns the steps that renew the expired certificates and restart the programs that use them.
-func (r *Report) renewal() []Step { return r.renewalOf(r.old()) }
+func (r *Report) renewal() []step { return r.renewalOf(r.old()) }
 
 // renewalOf is like renewal for any certificates.
-func (r *Report) renewalOf(old []Certificate) []Step {
+func (r *Report) renewalOf(old []Certificate) []step {
 	steps := r.renewals(old)
 	switch {
 	case r.hasRenewable() && r.Repairs.ClockSynchronized:
@@ -52,7 +52,7 @@ func (r *Report) renewalOf(old []Certificate) []Step {
 
 // renewals returns the steps that renew certificates. "kubeadm certs renew all" does not renew the certificate of the
 // kubelet, those of other tools, and the API server's certificate for an etcd on other hosts.
-func (r *Report) renewals(old []Certificate) (all []Step) {
+func (r *Report) renewals(old []Certificate) (all []step) {
 	var foreign []string
 	var rest, single []Certificate
 	for _, c := range old {
@@ -68,7 +68,7 @@ func (r *Report) renewals(old []Certificate) (all []Step) {
 
 	switch {
 	case caExpired(old) && (len(foreign) > 0 || !slices.ContainsFunc(old, Certificate.ofEtcd)): // only with its own etcd does kubeadm list all CAs
-		return []Step{{Do: DoNote, Arg: "replace the CA certificate and all certificates that it has signed, then"}, {Do: DoStatus}}
+		return []step{task("replace the CA certificate and all certificates that it has signed, then"), lookAgain()}
 	case caExpired(old):
 		return r.renewOne(Certificate{})
 	case slices.ContainsFunc(rest, Certificate.ofServer) && !r.hasKubeadmEtcd(), len(rest) > 1 && !r.hasKubeadmEtcd(): // they expire together
@@ -83,7 +83,7 @@ func (r *Report) renewals(old []Certificate) (all []Step) {
 		if c.renewedElsewhere() {
 			steps := r.renewOne(c)
 			if len(old) > 1 {
-				steps = append(steps, Step{Do: DoNote, Arg: "then, on the control-plane node"})
+				steps = append(steps, task("then, on the control-plane node"))
 			}
 			all = append(steps, all...)
 		} else {
@@ -92,7 +92,7 @@ func (r *Report) renewals(old []Certificate) (all []Step) {
 	}
 
 	if len(foreign) > 0 {
-		all = append([]Step{renewByHand(foreign...)}, all...)
+		all = append([]step{renewByHand(foreign...)}, all...)
 	}
 	return all
 }
@@ -110,8 +110,8 @@ func (r *Report) renewWithoutEtcd() string {
 }
 
 // renewByHand returns the step for certificates that kubeadm does not manage.
-func renewByHand(files ...string) Step {
-	return Step{Do: DoNote, Arg: fmt.Sprintf("renew %s with the tool that created %s, then", notation.List(files), english.PluralWord(len(files), "it", "them"))}
+func renewByHand(files ...string) step {
+	return task(fmt.Sprintf("renew %s with the tool that created %s, then", notation.List(files), english.PluralWord(len(files), "it", "them")))
 }
 
 // renewedElsewhere reports whether it is the certificate of an API server for an etcd on other hosts.
@@ -120,16 +120,17 @@ func (c Certificate) renewedElsewhere() bool {
 }
 
 // renewOne returns the steps that renew a certificate or show its state.
-func (r *Report) renewOne(c Certificate) []Step {
+func (r *Report) renewOne(c Certificate) []step {
 	if r.foreign(c) {
-		return []Step{renewByHand(c.File), {Do: DoStatus}}
+		return []step{renewByHand(c.File), lookAgain()}
 	}
-	steps := commands(cmp.Or(c.Renew, r.Setup.Kubeadm("certs check-expiration")))
+	command := cmp.Or(c.Renew, r.Setup.Kubeadm("certs check-expiration"))
+	steps := commands(command)
 	if c.RenewNote == "" {
 		return steps
 	}
 	if c.renewedElsewhere() {
-		steps[0].Do = DoElsewhere
+		steps[0].Do = decision.Elsewhere{Command: command}
 	}
-	return append([]Step{{Do: DoNote, Arg: c.RenewNote}}, steps...)
+	return append([]step{task(c.RenewNote)}, steps...)
 }

@@ -13,7 +13,7 @@ func (c *ControlPlane) Runbook() string {
 
 func (c *ControlPlane) runbookName() string {
 	some := func(matches func(*Report) bool) bool { return len(c.reporting(matches)) > 0 }
-	replacesData := c.decided.Has(decision.Plan, decision.LeaveOut, decision.Rejoin, decision.GiveUp)
+	replacesData := c.decided.Has(decision.Is[decision.Plan], decision.Is[decision.LeaveOut], decision.Is[decision.Rejoin], decision.Is[decision.GiveUp])
 	v := c.Verdict
 	switch {
 	case c.full() != nil:
@@ -26,7 +26,7 @@ func (c *ControlPlane) runbookName() string {
 		return "address-changed"
 	case some((*Report).distrusted):
 		return "certificates"
-	case c.decided.Has(decision.FixKubelet, decision.FixEtcd, decision.PullImage, decision.DisableSwap) && !replacesData:
+	case c.decided.Has(decision.Is[decision.Manual]) && !replacesData:
 		return ""
 	case some((*Report).cleared) && !some(func(r *Report) bool { return !r.cleared() }):
 		return "control-plane-lost"

@@ -10,9 +10,10 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
-	"github.com/etcd-restore/etcd-restore/pkg/run/nodefiles"
+	"github.com/etcd-restore/etcd-restore/pkg/run/nodefix"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/nodetest"
 )
@@ -103,6 +104,20 @@ func (way naming) hidesOthers() bool {
 	return way.absent || strings.HasPrefix(strings.Join(way.server, " "), manifestDir+":")
 }
 
+// moveStray carries out the action of recover that moves a file out of the manifest directory.
+func moveStray(t *testing.T, n *nodetest.Node, file string) error {
+	t.Helper()
+	facts := node.Look(t.Context(), node.Config{Root: n.Node})
+	facts.Runs.Path = t.TempDir()
+	fixing := nodefix.NewNode(facts, n.Node, "")
+	fixing.Report.Root = true
+
+	move := nodefix.Task{Do: decision.MoveStray{File: file}}
+	move.Digest = fixing.Preview(t.Context(), move).Digest
+	_, err := fixing.Do(t.Context(), move)
+	return err
+}
+
 func TestNamedFileIsNotStray(t *testing.T) {
 	t.Parallel()
 	for name, way := range namings() {
@@ -112,23 +127,20 @@ func TestNamedFileIsNotStray(t *testing.T) {
 			n.Write(t, neededFile, "keys")
 			n.Write(t, manifestDir+"/notes.txt", "notes")
 			facts := node.Look(t.Context(), node.Config{Root: n.Node})
-			files := nodefiles.Node{Facts: facts, Host: n.Node}
 
 			for _, f := range facts.Manifests.Findings {
 				if f.File == "needed.conf" {
 					t.Errorf("it is a finding: %+v", f)
 				}
 			}
-			if _, err := nodefiles.MoveStray(t.Context(), files, "needed.conf"); !errors.Is(err, nodefiles.ErrRefused) {
+			if err := moveStray(t, n, "needed.conf"); !errors.Is(err, nodefix.ErrRefused) {
 				t.Errorf("the move of the needed file: %v", err)
 			}
 			if way.hidesOthers() {
 				return
 			}
 
-			change, err := nodefiles.MoveStray(t.Context(), files, "notes.txt")
-			kit.Must(t, err)
-			kit.Must(t, change.Do(t.Context(), t.TempDir()))
+			kit.Must(t, moveStray(t, n, "notes.txt"))
 			if disk.Exists(n.Path(manifestDir + "/notes.txt")) {
 				t.Error("the stray file is still there")
 			}
@@ -140,8 +152,7 @@ func TestTargetOfManifestIsNotStray(t *testing.T) {
 	t.Parallel()
 	n, _ := naming{}.node(t)
 	kit.Must(t, os.Rename(n.Path(serverManifest), n.Path(manifestDir+"/real")), os.Symlink("real", n.Path(serverManifest)))
-	files := nodefiles.Node{Facts: node.Look(t.Context(), node.Config{Root: n.Node}), Host: n.Node}
-	if _, err := nodefiles.MoveStray(t.Context(), files, "real"); !errors.Is(err, nodefiles.ErrRefused) {
+	if err := moveStray(t, n, "real"); !errors.Is(err, nodefix.ErrRefused) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -25,7 +25,7 @@ const maxRequest = 1 << 20
 
 // Protocol is the version of everything that the workstation and the program on a node exchange. Raise it if one
 // of them could misjudge a request or an answer of the previous release.
-const Protocol = 1
+const Protocol = 2
 
 // request is the first line of the agent's input.
 type request struct {

@@ -5,7 +5,7 @@
 // them start the same command line, PROGRAM agent. They send the arguments on its
 // standard input, so that no shell interprets them:
 //
-//	{"args":["node","status"],"protocol":1}\n    one line
+//	{"args":["node","status"],"protocol":2}\n    one line
 //	chunks as in HTTP/1.1 (RFC 9112, 7.1)        standard input of the command
 //	…                                            open for as long as the caller waits
 //

@@ -44,10 +44,10 @@ func TestInput(t *testing.T) {
 func TestInputBroken(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct{ in string }{
-		"in a chunk":      {"{\"args\":[\"x\"],\"protocol\":1}\nff\r\nshort"},
-		"between chunks":  {"{\"args\":[\"x\"],\"protocol\":1}\n2\r\nok\r\n"},
-		"not even begun":  {"{\"args\":[\"x\"],\"protocol\":1}\n"},
-		"of another kind": {"{\"args\":[\"x\"],\"protocol\":1}\nhello there\r\n"},
+		"in a chunk":      {"{\"args\":[\"x\"],\"protocol\":2}\nff\r\nshort"},
+		"between chunks":  {"{\"args\":[\"x\"],\"protocol\":2}\n2\r\nok\r\n"},
+		"not even begun":  {"{\"args\":[\"x\"],\"protocol\":2}\n"},
+		"of another kind": {"{\"args\":[\"x\"],\"protocol\":2}\nhello there\r\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -68,8 +68,8 @@ func TestAcceptRefuses(t *testing.T) {
 		"nothing":       "",
 		"no line":       `{"args":["x"]}`,
 		"no JSON":       "node status\n",
-		"no arguments":  "{\"args\":[],\"protocol\":1}\n",
-		"another field": "{\"args\":[\"x\"],\"protocol\":1,\"env\":[\"LD_PRELOAD=x\"]}\n",
+		"no arguments":  "{\"args\":[],\"protocol\":2}\n",
+		"another field": "{\"args\":[\"x\"],\"protocol\":2,\"env\":[\"LD_PRELOAD=x\"]}\n",
 		"endless":       strings.Repeat("x", 2<<20),
 	} {
 		t.Run(name, func(t *testing.T) {

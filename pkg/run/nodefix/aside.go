@@ -8,11 +8,12 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/host/barrier"
 )
 
 // planMoveAside leaves the member without data, with one rename. A barrier keeps etcd from starting until a rejoin or a restore.
-func planMoveAside(_ context.Context, n *Node, _ Task) (*Plan, error) {
+func planMoveAside(_ context.Context, n *Node, _ decision.MoveAside) (*Plan, error) {
 	d := n.Report.Data
 	switch {
 	case d.Assumed, d.Missing, d.Error != "":
@@ -29,5 +30,5 @@ func planMoveAside(_ context.Context, n *Node, _ Task) (*Plan, error) {
 
 		return barrier.Vacate(durable.FS{}, d.Path, d.Path+"-aside-"+notation.Stamp(time.Now()))
 	}
-	return &Plan{Does: fmt.Sprintf("move etcd's data to %s-aside-TIME", d.Path), Do: move}, nil
+	return &Plan{Does: fmt.Sprintf("move etcd's data to %s-aside-TIME", d.Path), Effect: changing(d.Path), Do: move}, nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
+	"github.com/etcd-restore/etcd-restore/pkg/host/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/host/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 )
@@ -28,16 +29,17 @@ const (
 )
 
 // planEtcdStart starts etcd's unit, or restarts a kubelet that has not started its pod.
-func planEtcdStart(ctx context.Context, n *Node, _ Task) (*Plan, error) {
-	if by := n.Facts.Etcd.Runner(); by.BySystemd() {
+func planEtcdStart(ctx context.Context, n *Node, _ decision.StartEtcd) (*Plan, error) {
+	if by := n.Etcd.Runner(); by.BySystemd() {
 		return n.planUnit(ctx, by.Name())
 	}
 
-	p, err := planKubelet(ctx, n, Task{Action: decision.Action{Kind: decision.RestartKubelet}})
+	p, err := planKubeletRestart(ctx, n, decision.RestartKubelet{})
 	if err != nil {
 		return nil, err
 	}
 	p.Does += ", so that it starts etcd"
+	p.Programs = append(p.Programs, n.touching(nodesetup.EtcdComponent).Programs...)
 	p.State, p.Since = n.stateOf(nodesetup.EtcdComponent)
 	if n.kubeletWorks() && n.Report.Health.Serves {
 		p.Do = doNothing
@@ -61,18 +63,18 @@ func (n *Node) stateOf(component string) (state string, since time.Time) {
 	return stopped, time.Time{}
 }
 
-// planRestart restarts the component Arg. If that is a serving etcd, the work ends when it serves again. So members restart
+// planRestart restarts a component. If that is a serving etcd, the work ends when it serves again. So members restart
 // one at a time.
-func planRestart(ctx context.Context, n *Node, t Task) (*Plan, error) {
-	if !slices.Contains(topology.Components(), t.Arg) {
-		return nil, fmt.Errorf("%q is not a component of the control plane", t.Arg)
+func planRestart(ctx context.Context, n *Node, a decision.Restart) (*Plan, error) {
+	if !slices.Contains(topology.Components(), a.Component) {
+		return nil, fmt.Errorf("%q is not a component of the control plane", a.Component)
 	}
-	file, isUnit, err := n.Facts.Component(t.Arg)
+	file, isUnit, err := n.Component(a.Component)
 	if err != nil {
-		return nil, fmt.Errorf("%s would not start again: %w", t.Arg, err)
+		return nil, fmt.Errorf("%s would not start again: %w", a.Component, err)
 	}
 
-	isEtcd := t.Arg == nodesetup.EtcdComponent
+	isEtcd := a.Component == nodesetup.EtcdComponent
 	grace := clientGrace
 	if isEtcd {
 		grace = etcdGrace
@@ -81,17 +83,18 @@ func planRestart(ctx context.Context, n *Node, t Task) (*Plan, error) {
 	var p *Plan
 	switch {
 	case isUnit && isEtcd:
-		p, err = n.planUnitRestart(ctx, n.Facts.Etcd.Unit, grace)
+		p, err = n.planUnitRestart(ctx, n.Etcd.Unit, grace)
 	case isUnit:
 		p, err = n.planUnitRestart(ctx, file.Name, grace)
 	default:
-		p = &Plan{Does: "restart " + t.Arg, Do: func(ctx context.Context, _ string) error { return n.replacePod(ctx, t.Arg, grace) }}
-		p.State, p.Since = n.stateOf(t.Arg)
-		isFresh := p.State != running || p.Since.After(n.Facts.Kubelet.State.Started)
-		if t.AfterRenewal && n.followsRenewal(p.Since) {
+		p = &Plan{Does: "restart " + a.Component, Do: func(ctx context.Context, _ string) error { return n.replacePod(ctx, a.Component, grace) }}
+		p.State, p.Since = n.stateOf(a.Component)
+		p.Effect = n.touching(a.Component)
+		isFresh := p.State != running || p.Since.After(n.Kubelet.State.Started)
+		if n.AfterRenewal && n.followsRenewal(p.Since) {
 			isFresh = true
 		}
-		if t.AfterKubelet && n.Facts.Runtime.Err == nil && isFresh && !isEtcd { // a second start would only prolong the outage
+		if n.AfterKubelet && n.Runtime.Err == nil && isFresh && !isEtcd { // a second start would only prolong the outage
 			p.Do = doNothing
 		}
 	}
@@ -179,15 +182,17 @@ func (n *Node) replacePod(ctx context.Context, component string, grace time.Dura
 }
 
 // planEtcdStop stops an etcd that must not take part in the cluster.
-func planEtcdStop(_ context.Context, n *Node, _ Task) (*Plan, error) {
+func planEtcdStop(_ context.Context, n *Node, _ decision.StopEtcd) (*Plan, error) {
 	f := n.Facts
 	if f.Etcd.Err != nil {
 		return nil, f.Etcd.Err
 	}
 
 	p := &Plan{Does: "stop " + f.Etcd.Unit, Do: func(ctx context.Context, _ string) error { return StopEtcd(ctx, f) }}
+	p.Programs = []Program{{Name: nodesetup.EtcdComponent, State: running}} // also between two crashes
 	if f.Etcd.Runner().ByKubelet() {
 		p.Does = "stop the kubelet and etcd"
+		p.Programs = append(p.Programs, Program{Name: controlplane.KubeletUnit().Name, State: running})
 	}
 	return p, checkCanStop(f)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/host/service"
@@ -24,11 +25,14 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 )
 
+// eventsMembers is a name in Effect.Changes.
+const eventsMembers = "the member list of the etcd for events"
+
 // planEvents replaces the node's member of the etcd for events by a new one, which copies the data. It changes no flag,
 // because the beginning of a WAL tells etcd which member it is. After an interruption, the member has no vote or does not start,
 // so the diagnosis has this action again.
-func planEvents(ctx context.Context, n *Node, _ Task) (*Plan, error) {
-	e := n.Facts.Events
+func planEvents(ctx context.Context, n *Node, _ decision.ReplaceEvents) (*Plan, error) {
+	e := n.Events
 	if e == nil {
 		return nil, errors.New("the node has no etcd for events")
 	}
@@ -42,7 +46,7 @@ func planEvents(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 	}
 	if e.Link.Learner && e.Link.ClusterID == cluster.ID {
 		do := func(ctx context.Context, _ string) error { return promote(ctx) }
-		return &Plan{Does: "give its member of the etcd for events a vote", Do: do}, nil
+		return &Plan{Does: "give its member of the etcd for events a vote", Effect: changing(eventsMembers), Do: do}, nil
 	}
 
 	dir, err := n.eventsDir(ctx)
@@ -57,7 +61,7 @@ func planEvents(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 	start := p.Do
 	p.Does = "replace its member of the etcd for events, and " + p.Does
 	p.Lines = []string{"the new member copies the events from the other members; old files stay in " + dir + "/member-aside-TIME"}
-	p.Second = Restart
+	p.Effect = p.with(eventsMembers, dir)
 	p.Do = func(ctx context.Context, keep string) error {
 		if err := n.stopEvents(ctx); err != nil {
 			return err
@@ -72,8 +76,8 @@ func planEvents(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 
 // eventsCluster returns the cluster of the node's etcd for events. It returns an error unless its other members have a quorum.
 func (n *Node) eventsCluster(ctx context.Context) (noderun.ServingCluster, error) {
-	e := n.Facts.Events
-	cfg := e.Client(&n.Facts.Manifests, n.Host)
+	e := n.Events
+	cfg := e.Client(&n.Manifests, n.Host)
 	cluster := noderun.ServingCluster{Config: cfg, Endpoints: n.eventsEndpoints(), PeerURLs: e.PeerURLs}
 	if len(cluster.Endpoints) == 0 {
 		return cluster, errors.New("the etcd for events has no other member")
@@ -98,8 +102,8 @@ func (n *Node) eventsCluster(ctx context.Context) (noderun.ServingCluster, error
 // eventsEndpoints returns the client URLs that the other members of the etcd for events may have: those in the flags of the API
 // server, and the hosts of its peers with its own port.
 func (n *Node) eventsEndpoints() (urls []string) {
-	e := n.Facts.Events
-	for _, link := range n.Facts.Links {
+	e := n.Events
+	for _, link := range n.Links {
 		if link.Resource != "" {
 			urls = append(urls, link.URL)
 		}
@@ -133,7 +137,7 @@ func initialPeers(e *node.Events) (urls []string) {
 
 // eventsDir returns the data directory of the etcd for events. It returns an error unless the member may be replaced there.
 func (n *Node) eventsDir(ctx context.Context) (string, error) {
-	e := n.Facts.Events
+	e := n.Events
 	switch {
 	case e.StorageErr != nil:
 		return "", e.StorageErr
@@ -157,18 +161,18 @@ func (n *Node) eventsDir(ctx context.Context) (string, error) {
 
 // planEventsStart returns the plan that starts the etcd for events with its new files.
 func (n *Node) planEventsStart(ctx context.Context) (*Plan, error) {
-	if unit := n.Facts.Events.Unit; unit != "" {
+	if unit := n.Events.Unit; unit != "" {
 		return n.planUnit(ctx, unit)
 	}
 	restart := func(ctx context.Context, _ string) error {
 		return n.replacePod(ctx, nodesetup.EventsComponent, stopGrace)
 	}
-	return &Plan{Does: "restart its pod", Do: restart}, nil
+	return &Plan{Does: "restart its pod", Effect: n.touching(nodesetup.EventsComponent), Do: restart}, nil
 }
 
 // stopEvents stops the unit of the etcd for events. A pod is left alone, because the kubelet would start it immediately.
 func (n *Node) stopEvents(ctx context.Context) error {
-	if unit := n.Facts.Events.Unit; unit != "" {
+	if unit := n.Events.Unit; unit != "" {
 		return (&service.Systemd{Name: unit}).Stop(ctx, stopGrace)
 	}
 	return nil

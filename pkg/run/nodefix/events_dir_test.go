@@ -20,10 +20,10 @@ func TestEventsDir(t *testing.T) {
 		refused bool
 	}{
 		"a member that is down": {func(*Node) {}, false},
-		"unknown storage":       {func(n *Node) { n.Facts.Events.StorageErr = staticpod.ErrNotOnHost }, true},
-		"a WAL directory":       {func(n *Node) { n.Facts.Events.Storage.WAL = &staticpod.Location{VolumePath: "/wal"} }, true},
-		"--force-new-cluster":   {func(n *Node) { n.Facts.Events.ForceNewCluster = true }, true},
-		"a member that serves":  {func(n *Node) { n.Facts.Events.Link.ClusterID = "c1" }, true},
+		"unknown storage":       {func(n *Node) { n.Events.StorageErr = staticpod.ErrNotOnHost }, true},
+		"a WAL directory":       {func(n *Node) { n.Events.Storage.WAL = &staticpod.Location{VolumePath: "/wal"} }, true},
+		"--force-new-cluster":   {func(n *Node) { n.Events.ForceNewCluster = true }, true},
+		"a member that serves":  {func(n *Node) { n.Events.Link.ClusterID = "c1" }, true},
 		"the main etcd's data":  {func(n *Node) { n.Report.Data.Path = dir }, true},
 		"a missing disk": {func(n *Node) {
 			kit.Must(t, os.WriteFile(n.Host.Path("/etc/fstab"), []byte("/dev/sdb1 "+dir+" ext4 noauto 0 0\n"), 0o600))
@@ -32,7 +32,7 @@ func TestEventsDir(t *testing.T) {
 		files := nodetest.New(t)
 		files.Write(t, "/etc/fstab", "")
 		n := &Node{Facts: &node.Facts{Events: new(node.Events)}, Report: new(topology.Report), Host: files.Node}
-		n.Facts.Events.Storage.Data.VolumePath = dir
+		n.Events.Storage.Data.VolumePath = dir
 		tc.change(n)
 
 		got, err := n.eventsDir(t.Context())

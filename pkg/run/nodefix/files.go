@@ -2,35 +2,108 @@ package nodefix
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 
-	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
-	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
-	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
-	"github.com/etcd-restore/etcd-restore/pkg/run/nodefiles"
+	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
+	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/host/kubeadm"
 )
 
-// planFiles returns the plan function for an action that changes files. If the node's etcd serves, the work ends when it still
-// does, or does again. So members restart one at a time.
-func planFiles(action func(context.Context, nodefiles.Node, string) (*nodefiles.Change, error)) func(context.Context, *Node, Task) (*Plan, error) {
-	return func(ctx context.Context, n *Node, t Task) (*Plan, error) {
-		change, err := action(ctx, nodefiles.Node{Facts: n.Facts, Host: n.Host, Peers: t.Peers}, t.Arg)
-		if err != nil {
-			return nil, hint.Default(err, "make the change yourself, then: %s", hint.Again())
-		}
+// This file has the ways in which a plan changes files. Each first copies the file that it replaces.
 
-		p := &Plan{Does: change.Does, State: change.State, Since: change.Since, Lines: change.Lines, Loses: change.Loses, Do: change.Do}
-		p.Weakens = change.Weakens
-		if change.Restarts {
-			p.Second = Restart
-		}
-		if change.Restarts && n.Report.Role.HasEtcd() && n.Report.Health.Serves && len(n.Report.Data.Members) > 1 {
-			p.then(func(ctx context.Context) error { return await(ctx, n.checkServes) })
-		}
-		return p, nil
-	}
+func refuse(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", ErrRefused, fmt.Sprintf(format, args...))
 }
 
-func ifFlagOfEtcdPod(r *topology.Report, arg string) bool {
-	return decision.FlagOf(arg).Component == nodesetup.EtcdComponent && r.Etcd.Runner().ByKubelet()
+func (n *Node) kubeadm(ctx context.Context) (*kubeadm.Tool, error) {
+	return kubeadm.FindTool(ctx, n.Setup, n.NodeName())
+}
+
+// keepFiles copies files into the directory keep, each below its whole path. It skips files that do not exist.
+func keepFiles(keep string, paths ...string) error {
+	for _, path := range paths {
+		text, err := bounded.ReadFile(path, bounded.File)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if err := keepText(keep, path, text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// keepText writes a copy below the directory keep, unless there is an earlier one with this name.
+func keepText(keep, name string, text []byte) error {
+	var files durable.FS
+	path := filepath.Join(keep, name)
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	if err := files.WriteFile(path, text); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return files.SyncTree(keep)
+}
+
+// rewrite replaces an existing file in one step, after it has copied the file below the directory keep.
+func rewrite(keep, path string, text []byte) error {
+	if err := keepFiles(keep, path); err != nil {
+		return err
+	}
+	return replaceFile(path, text)
+}
+
+// replaceFile replaces a file in one step, and keeps its owner and its mode. It follows a symbolic link.
+func replaceFile(path string, text []byte) error {
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return err
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	owner, err := durable.OwnerOf(path)
+	if err != nil {
+		return err
+	}
+
+	files := durable.FS{Owner: owner}
+	part := filepath.Join(filepath.Dir(path), ".etcd-restore-"+filepath.Base(path)+".part")
+	if err := errors.Join(files.RemoveAll(part), files.WriteFile(part, text), files.Chmod(part, info.Mode().Perm())); err != nil {
+		return errors.Join(err, files.RemoveAll(part))
+	}
+	if err := os.Rename(part, path); err != nil {
+		return errors.Join(err, files.RemoveAll(part))
+	}
+	return files.SyncDir(filepath.Dir(path))
+}
+
+// overwrite writes into a file, so that containers which have mounted only this file get the new content. mode is for a new file.
+func overwrite(path string, text []byte, mode fs.FileMode) error {
+	if err := os.WriteFile(path, text, mode); err != nil {
+		return err
+	}
+	return syncFiles(path)
+}
+
+func syncFiles(paths ...string) error {
+	for _, path := range paths {
+		file, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(file.Sync(), file.Close(), durable.FS{}.SyncDir(filepath.Dir(path))); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -8,26 +8,25 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/host/controlplane"
-	"github.com/etcd-restore/etcd-restore/pkg/run/nodefiles"
 )
 
 // planHostname gives the machine the name in its kubelet's certificate again, also for the next boot, and restarts the kubelet.
-func planHostname(ctx context.Context, n *Node, _ Task) (*Plan, error) {
-	name := n.Facts.Kubelet.FormerHostname
+func planHostname(ctx context.Context, n *Node, _ decision.SetHostname) (*Plan, error) {
+	name := n.Kubelet.FormerHostname
 	if name == "" {
 		return nil, errors.New("the host name has not changed")
 	}
-	kubelet, err := planKubelet(ctx, n, Task{Action: decision.Action{Kind: decision.RestartKubelet}})
+	kubelet, err := planKubeletRestart(ctx, n, decision.RestartKubelet{})
 	if err != nil {
 		return nil, err
 	}
 
 	rename := func(ctx context.Context, keep string) error {
-		if err := nodefiles.Rewrite(keep, "/etc/hostname", []byte(name+"\n")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := rewrite(keep, "/etc/hostname", []byte(name+"\n")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		// The kubelet ends first. After an interruption, it would otherwise keep the wrong name, which no diagnosis shows.
-		if err := controlplane.TerminateKubelet(n.Facts.Kubelet.State.PID); err != nil {
+		if err := controlplane.TerminateKubelet(n.Kubelet.State.PID); err != nil {
 			return err
 		}
 		if err := executePrivileged(ctx, "hostname", name); err != nil {
@@ -35,6 +34,6 @@ func planHostname(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 		}
 		return kubelet.Do(ctx, keep)
 	}
-	does := fmt.Sprintf("change the host name from %s back to %s, and %s", n.Facts.Hostname, name, kubelet.Does)
-	return &Plan{Does: does, State: kubelet.State, Since: kubelet.Since, Second: Restart, Do: rename}, nil
+	does := fmt.Sprintf("change the host name from %s back to %s, and %s", n.Hostname, name, kubelet.Does)
+	return &Plan{Does: does, State: kubelet.State, Since: kubelet.Since, Effect: kubelet.with("/etc/hostname"), Do: rename}, nil
 }

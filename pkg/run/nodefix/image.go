@@ -5,35 +5,37 @@ import (
 	"fmt"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/host/cri"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 )
 
-// planPull replaces the image of the component Arg by a new copy from its registry.
-func planPull(_ context.Context, n *Node, t Task) (*Plan, error) {
-	file, isUnit, err := n.Facts.Component(t.Arg)
+// planPull replaces the image of a component by a new copy from its registry.
+func planPull(_ context.Context, n *Node, a decision.PullImage) (*Plan, error) {
+	file, isUnit, err := n.Component(a.Component)
 	if err != nil {
 		return nil, err
 	}
 	if isUnit {
-		return nil, fmt.Errorf("%s has no image, because systemd runs it", t.Arg)
+		return nil, fmt.Errorf("%s has no image, because systemd runs it", a.Component)
 	}
-	program, err := file.Manifest.Program(node.ProgramOf(t.Arg))
+	program, err := file.Manifest.Program(node.ProgramOf(a.Component))
 	if err != nil {
 		return nil, err
 	}
 
 	p := &Plan{
 		Does: "remove the image " + program.Image + ", and pull it again",
-		Do:   func(ctx context.Context, _ string) error { return n.pullAgain(ctx, t.Arg, program.Image) },
+		Do:   func(ctx context.Context, _ string) error { return n.pullAgain(ctx, a.Component, program.Image) },
 	}
-	p.State, p.Since = n.stateOf(t.Arg)
+	p.State, p.Since = n.stateOf(a.Component)
+	p.Effect = n.touching(a.Component)
 	return p, nil
 }
 
 // pullAgain removes a component's pods and its image, and pulls that. The runtime keeps unpacked layers while a container uses them.
 func (n *Node) pullAgain(ctx context.Context, component, image string) error {
-	runtime, err := cri.Dial(n.Facts.Runtime.Endpoint)
+	runtime, err := cri.Dial(n.Runtime.Endpoint)
 	if err != nil {
 		return err
 	}

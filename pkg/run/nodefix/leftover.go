@@ -7,6 +7,7 @@ import (
 	"os"
 	"syscall"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
 	"github.com/etcd-restore/etcd-restore/pkg/base/task"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/host/service"
@@ -15,7 +16,7 @@ import (
 
 // planLeftover ends an etcd that does not answer, and keeps the pod from starting with the same data. The runtime has lost such a
 // process, or an administrator has started it. Its acknowledged writes are on the disk, so the pod continues with all of them.
-func planLeftover(ctx context.Context, n *Node, _ Task) (*Plan, error) {
+func planLeftover(ctx context.Context, n *Node, _ decision.EndLeftover) (*Plan, error) {
 	if !n.Report.HasLeftover() {
 		return nil, errors.New("no etcd outside its pod has the data")
 	}
@@ -24,7 +25,7 @@ func planLeftover(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	kubelet, err := planKubelet(ctx, n, Task{Action: decision.Action{Kind: decision.RestartKubelet}})
+	kubelet, err := planKubeletRestart(ctx, n, decision.RestartKubelet{})
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +36,9 @@ func planLeftover(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 		}
 		return kubelet.Do(ctx, keep) // that ends the back-off of the pod
 	}
-	return &Plan{Does: fmt.Sprintf("end the etcd outside its pod (PID %d), and %s", leftover.PID, kubelet.Does), Do: end}, nil
+	p := &Plan{Does: fmt.Sprintf("end the etcd outside its pod (PID %d), and %s", leftover.PID, kubelet.Does), Effect: kubelet.Effect, Do: end}
+	p.Programs = append(p.Programs, Program{Name: nodesetup.EtcdComponent, State: running})
+	return p, nil
 }
 
 // findLeftover returns the etcd that writes to a database. It returns an error if systemd or Docker would start it again.

@@ -75,9 +75,9 @@ func TestOlderDataNeedsConsent(t *testing.T) {
 			action         decision.Action
 			manifest, copy string
 		}{
-			{decision.Action{Kind: decision.SetDataDir}, strings.Replace(original, "--data-dir=/var/lib/etcd", "--data-dir="+restoredDir, 1), ""},
-			{decision.Action{Kind: decision.SetFlag, Arg: "etcd --force-new-cluster="}, strings.Replace(switched, "- etcd\n", "- etcd\n    - --force-new-cluster\n", 1), ""},
-			{decision.Action{Kind: decision.MoveStray, Arg: "etcd.yaml.bak"}, switched, original},
+			{decision.SetDataDir{}, strings.Replace(original, "--data-dir=/var/lib/etcd", "--data-dir="+restoredDir, 1), ""},
+			{decision.SetFlag{Component: "etcd", Name: "force-new-cluster"}, strings.Replace(switched, "- etcd\n", "- etcd\n    - --force-new-cluster\n", 1), ""},
+			{decision.MoveStray{File: "etcd.yaml.bak"}, switched, original},
 		} {
 			n.Write(t, etcdManifest, tc.manifest)
 			if tc.copy != "" {
@@ -85,16 +85,16 @@ func TestOlderDataNeedsConsent(t *testing.T) {
 			}
 
 			inspected := inspect(t, n)
-			p := inspected.Preview(t.Context(), Task{Action: tc.action})
+			p := inspected.Preview(t.Context(), Task{Do: tc.action})
 			loses := laterWrites > 0
 			if p.Error != "" || slices.Contains(p.Risks, Loss) != loses || strings.Contains(p.Loses, "/var/lib/etcd (revision") != loses {
-				t.Fatalf("%s with %d later writes: %+v", tc.action.Kind, laterWrites, p)
+				t.Fatalf("%T with %d later writes: %+v", tc.action, laterWrites, p)
 			}
 			if !loses {
 				continue
 			}
-			if _, err := inspected.Do(t.Context(), Task{Action: tc.action, Digest: p.Digest}); !errors.Is(err, ErrRefused) {
-				t.Errorf("%s without consent: %v", tc.action.Kind, err)
+			if _, err := inspected.Do(t.Context(), Task{Do: tc.action, Digest: p.Digest}); !errors.Is(err, ErrRefused) {
+				t.Errorf("%T without consent: %v", tc.action, err)
 			}
 		}
 	}
@@ -109,20 +109,20 @@ func TestNoOtherDirectoryWithoutDisk(t *testing.T) {
 	switched := strings.ReplaceAll(original, "/var/lib/etcd", restoredDir)
 	requireRefused := func(a decision.Action) {
 		t.Helper()
-		if p := inspect(t, n).Preview(t.Context(), Task{Action: a}); !strings.Contains(p.Error, "/var/lib/etcd is not mounted") {
-			t.Errorf("%s: %+v", a.Kind, p)
+		if p := inspect(t, n).Preview(t.Context(), Task{Do: a}); !strings.Contains(p.Error, "/var/lib/etcd is not mounted") {
+			t.Errorf("%T: %+v", a, p)
 		}
 	}
 
 	n.Write(t, etcdManifest, strings.Replace(original, "--data-dir=/var/lib/etcd", "--data-dir="+restoredDir, 1))
-	requireRefused(decision.Action{Kind: decision.SetDataDir})
+	requireRefused(decision.SetDataDir{})
 
 	n.Write(t, etcdManifest, switched)
 	n.Write(t, etcdManifest+".bak", original)
-	requireRefused(decision.Action{Kind: decision.MoveStray, Arg: "etcd.yaml.bak"})
+	requireRefused(decision.MoveStray{File: "etcd.yaml.bak"})
 
 	kit.Must(t, os.Remove(n.Path(etcdManifest)), os.Remove(n.Path(etcdManifest+".bak")))
 	n.Write(t, "/root/etcd.yaml", original)
 	n.Write(t, "/root/etcd-restored.yaml", switched)
-	requireRefused(decision.Action{Kind: decision.RestoreManifest, Arg: "etcd"})
+	requireRefused(decision.RestoreManifest{Component: "etcd"})
 }

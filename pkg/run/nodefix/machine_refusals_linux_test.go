@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/datadir"
@@ -117,7 +118,7 @@ func TestLeftoverRefusals(t *testing.T) {
 			n := &Node{Facts: new(node.Facts), Report: topologytest.Situation(t, 3, "cp2 beside a leftover process").Answers[1].Report}
 			n.Report.Data.Path = m.Path(nodesetup.DefaultDataDir)
 
-			_, err := planLeftover(t.Context(), n, Task{})
+			_, err := planLeftover(t.Context(), n, decision.EndLeftover{})
 			checkRefusal(t, name, err, tc.refusal)
 		})
 	}
@@ -151,7 +152,7 @@ func TestOwnerRefusals(t *testing.T) {
 			n := &Node{Facts: &node.Facts{Etcd: node.Etcd{Unit: "etcd.service"}}, Report: new(topology.Report)}
 			n.Report.Data = topology.Data{Path: m.Path(nodesetup.DefaultDataDir), Assumed: tc.assumed}
 
-			_, err := planOwner(t.Context(), n, Task{})
+			_, err := planOwner(t.Context(), n, decision.GiveData{})
 			checkRefusal(t, name, err, tc.refusal)
 		})
 	}

@@ -10,13 +10,14 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/base/safety"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/etcdclient"
 	"github.com/etcd-restore/etcd-restore/pkg/run/noderun"
 )
 
 // withEtcd calls use with a client for the node's etcd.
 func (n *Node) withEtcd(ctx context.Context, use func(client *etcdclient.Client, endpoint string) error) error {
-	cfg, err := n.Facts.EtcdClient(n.Host)
+	cfg, err := n.EtcdClient(n.Host)
 	if err != nil {
 		return err
 	}
@@ -25,12 +26,12 @@ func (n *Node) withEtcd(ctx context.Context, use func(client *etcdclient.Client,
 		return err
 	}
 	defer client.Close()
-	return use(client, n.Facts.Live.Endpoint)
+	return use(client, n.Live.Endpoint)
 }
 
 // members returns the member list. It returns an error unless the node's etcd serves the cluster of the diagnosis.
 func (n *Node) members(ctx context.Context) (members []etcdclient.Member, err error) {
-	if !n.Report.Health.Serves || notation.IDField(n.Facts.Live.Status.ClusterID) != n.ClusterID {
+	if !n.Report.Health.Serves || notation.IDField(n.Live.Status.ClusterID) != n.ClusterID {
 		return nil, fmt.Errorf("etcd does not serve cluster %q", n.ClusterID)
 	}
 	err = n.withEtcd(ctx, func(client *etcdclient.Client, endpoint string) error {
@@ -40,22 +41,22 @@ func (n *Node) members(ctx context.Context) (members []etcdclient.Member, err er
 	return members, err
 }
 
-// planRemoval removes the member with the ID Arg, and its alarms.
-func planRemoval(ctx context.Context, n *Node, t Task) (*Plan, error) {
+// planRemoval removes a member, and its alarms.
+func planRemoval(ctx context.Context, n *Node, a decision.RemoveMember) (*Plan, error) {
 	members, err := n.members(ctx)
 	if err != nil {
 		return nil, err
 	}
-	at := slices.IndexFunc(members, func(m etcdclient.Member) bool { return notation.IDField(m.ID) == t.Arg })
+	at := slices.IndexFunc(members, func(m etcdclient.Member) bool { return notation.IDField(m.ID) == a.ID })
 	if at < 0 {
-		return nil, fmt.Errorf("the cluster has no member %s", t.Arg)
+		return nil, fmt.Errorf("the cluster has no member %s", a.ID)
 	}
 
 	m := members[at]
-	if m.ID == n.Facts.Live.Status.MemberID {
+	if m.ID == n.Live.Status.MemberID {
 		return nil, errors.New("a member does not remove itself")
 	}
-	if t.MustBeDown {
+	if n.MustBeDown {
 		found := safety.Member{PeerURLs: m.PeerURLs, Listens: noderun.Listens(ctx, m.PeerURLs)}
 		if err := cmp.Or(found.CheckGone(), ctx.Err()); err != nil {
 			return nil, err
@@ -77,13 +78,14 @@ func planRemoval(ctx context.Context, n *Node, t Task) (*Plan, error) {
 			return client.ForgetGone(ctx, endpoint)
 		})
 	}
-	return &Plan{Does: fmt.Sprintf("remove its member %s at %s from the cluster", t.Arg, strings.Join(m.PeerURLs, ",")), Do: remove}, nil
+	does := fmt.Sprintf("remove its member %s at %s from the cluster", a.ID, strings.Join(m.PeerURLs, ","))
+	return &Plan{Does: does, Effect: changing(memberList), Do: remove}, nil
 }
 
 // planPeerURL stores the peer URLs in etcd's flags for the only member.
-func planPeerURL(ctx context.Context, n *Node, _ Task) (*Plan, error) {
+func planPeerURL(ctx context.Context, n *Node, _ decision.PublishPeerURL) (*Plan, error) {
 	members, err := n.members(ctx)
-	urls := n.Facts.Etcd.PeerURLs
+	urls := n.Etcd.PeerURLs
 	switch {
 	case err != nil:
 		return nil, err
@@ -95,7 +97,8 @@ func planPeerURL(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 
 	m := members[0]
 	return &Plan{
-		Does: fmt.Sprintf("change the peer URL of its member from %s to %s", strings.Join(m.PeerURLs, ","), strings.Join(urls, ",")),
+		Does:   fmt.Sprintf("change the peer URL of its member from %s to %s", strings.Join(m.PeerURLs, ","), strings.Join(urls, ",")),
+		Effect: changing(memberList),
 		Do: func(ctx context.Context, _ string) error {
 			return n.withEtcd(ctx, func(client *etcdclient.Client, endpoint string) error {
 				return client.SetPeerURLs(ctx, endpoint, m.ID, urls)
@@ -105,12 +108,13 @@ func planPeerURL(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 }
 
 // planDisarm disarms the alarms of removed members. A current member's alarm needs a repair first.
-func planDisarm(ctx context.Context, n *Node, _ Task) (*Plan, error) {
+func planDisarm(ctx context.Context, n *Node, _ decision.Disarm) (*Plan, error) {
 	if _, err := n.members(ctx); err != nil {
 		return nil, err
 	}
 	return &Plan{
-		Does: "disarm the alarms of members that were removed",
+		Does:   "disarm the alarms of members that were removed",
+		Effect: changing("etcd's alarms"),
 		Do: func(ctx context.Context, _ string) error {
 			return n.withEtcd(ctx, func(client *etcdclient.Client, endpoint string) error { return client.ForgetGone(ctx, endpoint) })
 		},

@@ -23,15 +23,15 @@ import (
 func servingNode(t *testing.T, m *etcdtest.Member) *Node {
 	t.Helper()
 	n := &Node{Facts: new(node.Facts), Report: new(topology.Report), Host: kubeadm.Node{Root: t.TempDir()}}
-	n.Facts.Manifests.Err = fs.ErrNotExist
-	n.Facts.Etcd = node.Etcd{ClientURLs: []string{m.ClientURL}, PeerURLs: []string{m.PeerURL}}
-	n.Facts.Live.Endpoint = m.ClientURL
+	n.Manifests.Err = fs.ErrNotExist
+	n.Etcd = node.Etcd{ClientURLs: []string{m.ClientURL}, PeerURLs: []string{m.PeerURL}}
+	n.Live.Endpoint = m.ClientURL
 	kit.Must(t, n.withEtcd(t.Context(), func(client *etcdclient.Client, endpoint string) error {
-		n.Facts.Live.Status = client.Status(t.Context(), endpoint)
-		return n.Facts.Live.Status.Err
+		n.Live.Status = client.Status(t.Context(), endpoint)
+		return n.Live.Status.Err
 	}))
 	n.Report.Health.Serves = true
-	n.ClusterID = notation.IDField(n.Facts.Live.Status.ClusterID)
+	n.ClusterID = notation.IDField(n.Live.Status.ClusterID)
 	return n
 }
 
@@ -43,10 +43,10 @@ func TestMemberRefusals(t *testing.T) {
 	two.Start(t)
 	only, own := one.Members[0], two.Members[0]
 	remove := func(id uint64) decision.Action {
-		return decision.Action{Kind: decision.Remove, Arg: notation.IDField(id)}
+		return decision.RemoveMember{ID: notation.IDField(id)}
 	}
 	removeOther := remove(two.Members[1].ID(t))
-	publish := decision.Action{Kind: decision.PublishPeerURL}
+	publish := decision.PublishPeerURL{}
 	unchanged := func(*Node) {}
 
 	for name, tc := range map[string]struct {
@@ -62,11 +62,11 @@ func TestMemberRefusals(t *testing.T) {
 		"removal of its own member": {own, remove(own.ID(t)), unchanged, "itself"},
 		"peer URL":                  {only, publish, unchanged, ""},
 		"peer URL with a peer":      {own, publish, unchanged, "2 members"},
-		"peer URL without the flag": {only, publish, func(n *Node) { n.Facts.Etcd.PeerURLs = nil }, "no peer URL"},
+		"peer URL without the flag": {only, publish, func(n *Node) { n.Etcd.PeerURLs = nil }, "no peer URL"},
 	} {
 		n := servingNode(t, tc.member)
 		tc.change(n)
-		_, err := table()[tc.action.Kind].plan(t.Context(), n, Task{Action: tc.action})
+		_, err := planOf(t, n, tc.action)
 		checkRefusal(t, name, err, tc.refusal)
 	}
 }
@@ -86,14 +86,14 @@ func TestEventsClusterRefusals(t *testing.T) {
 		"its own cluster":      {func(*Node, string) {}, ""},
 		"the main etcd":        {func(n *Node, eventsID string) { n.ClusterID = eventsID }, "main etcd"},
 		"an unknown main etcd": {func(n *Node, _ string) { n.ClusterID = "" }, "main etcd"},
-		"a third cluster":      {func(n *Node, _ string) { n.Facts.Events.InitialCluster = "own=" + ownURL }, "--initial-cluster"},
-		"its own member":       {func(n *Node, _ string) { n.Facts.Events.PeerURLs = []string{other.PeerURL} }, "serves"},
+		"a third cluster":      {func(n *Node, _ string) { n.Events.InitialCluster = "own=" + ownURL }, "--initial-cluster"},
+		"its own member":       {func(n *Node, _ string) { n.Events.PeerURLs = []string{other.PeerURL} }, "serves"},
 	} {
 		n := servingNode(t, other)
 		eventsID := n.ClusterID
 		n.ClusterID = "1"
-		n.Facts.Links = []symptom.Link{{URL: other.ClientURL, Resource: "/events"}}
-		n.Facts.Events = &node.Events{Etcd: node.Etcd{PeerURLs: []string{ownURL}, InitialCluster: c.InitialCluster()}}
+		n.Links = []symptom.Link{{URL: other.ClientURL, Resource: "/events"}}
+		n.Events = &node.Events{Etcd: node.Etcd{PeerURLs: []string{ownURL}, InitialCluster: c.InitialCluster()}}
 		tc.change(n, eventsID)
 
 		_, err := n.eventsCluster(t.Context())

@@ -1,6 +1,9 @@
 package nodefix
 
 import (
+	"encoding/json"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -9,6 +12,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/host/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
+	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
@@ -32,7 +36,7 @@ func TestKubeletStartsNoEmptyEvents(t *testing.T) {
 	report.Events = &topology.Events{Component: topology.Component{Name: nodesetup.EventsComponent}}
 	n := &Node{Facts: &node.Facts{Runs: node.Runs{Path: t.TempDir()}}, Report: report}
 
-	got := n.Preview(t.Context(), Task{Action: decision.Action{Kind: decision.StartKubelet}})
+	got := n.Preview(t.Context(), Task{Do: decision.StartKubelet{}})
 	if !strings.Contains(got.Error, "etcd for events without its data") {
 		t.Errorf("got %+v", got)
 	}
@@ -48,9 +52,9 @@ func TestNoActionOnDistributions(t *testing.T) {
 	t.Parallel()
 	report := topologytest.Situation(t, 3, "cp3 stopped, cp3 no kubelet").Answers[2].Report
 	report.Layout = &layout.Layout{Name: "RKE2"}
-	for kind := range table() {
-		if err := Check(report, decision.Action{Kind: kind}); err == nil || !strings.Contains(err.Error(), "RKE2 manages") {
-			t.Errorf("%s: %v", kind, err)
+	for _, a := range Actions() {
+		if err := report.CheckFix(a); err == nil || !strings.Contains(err.Error(), "RKE2 manages") {
+			t.Errorf("%T: %v", a, err)
 		}
 	}
 }
@@ -59,13 +63,17 @@ func TestNoActionOnDistributions(t *testing.T) {
 func TestNoStartWithoutDisk(t *testing.T) {
 	t.Parallel()
 	starts := []decision.Action{
-		{Kind: decision.RenewCertificates},
-		{Kind: decision.CreateCertificate, Arg: "etcd-server"},
-		{Kind: decision.SetFlag, Arg: decision.Flag{Component: "etcd", Name: "force-new-cluster"}.Arg()},
+		decision.RenewCertificates{},
+		decision.CreateCertificate{Name: "etcd-server"},
+		decision.SetFlag{Component: "etcd", Name: "force-new-cluster"},
+		decision.Restart{Component: "etcd"},
+		decision.PullImage{Component: "etcd"},
+		decision.RestoreManifest{Component: "etcd"},
+		decision.RevertManifest{Component: "etcd"},
 	}
 	report := topologytest.Situation(t, 1, "cp1 stopped, cp1 no kubelet").Answers[0].Report
-	for kind := range table() {
-		if a := (decision.Action{Kind: kind, Arg: "etcd"}); MayStartEtcd(report, a) {
+	for _, a := range Actions() {
+		if report.MayStartEtcd(a) {
 			starts = append(starts, a)
 		}
 	}
@@ -78,14 +86,51 @@ func TestNoStartWithoutDisk(t *testing.T) {
 	} {
 		report.Unmounted = disks
 		for _, a := range starts {
-			if err := Check(report, a); (err != nil) != (disks != nil) {
-				t.Errorf("%s: %s: %v", name, a.Kind, err)
+			if err := report.CheckFix(a); (err != nil) != (disks != nil) {
+				t.Errorf("%s: %T: %v", name, a, err)
 			}
 		}
 	}
 
 	serving := topologytest.Situation(t, 1, "cp1 with a noauto disk").Answers[0].Report
-	if Check(serving, decision.Action{Kind: decision.RestartComponent, Arg: "etcd"}) == nil {
+	if serving.CheckFix(decision.Restart{Component: "etcd"}) == nil {
 		t.Error("etcd is restarted on the files below the mount point")
+	}
+}
+
+// A task arrives on the node with the type and the arguments of its action.
+func TestTaskTravels(t *testing.T) {
+	t.Parallel()
+	for _, a := range append(Actions(), decision.SetFlag{Component: "etcd", Name: "a", Value: "b"}, Preflight{Ignore: []string{"all"}}) {
+		sent := Task{Do: a, Digest: "1", AcceptsLoss: true, Circumstances: Circumstances{MustBeDown: true}}
+		text, err := json.Marshal(sent)
+		var received Task
+		kit.Must(t, err, json.Unmarshal(text, &received))
+		if !reflect.DeepEqual(received, sent) {
+			t.Errorf("sent %#v, and received %#v", sent, received)
+		}
+	}
+
+	text, err := json.Marshal(Task{Do: decision.Shell{Command: "reboot"}})
+	kit.Must(t, err)
+	checkRefusal(t, "a command", json.Unmarshal(text, new(Task)), "not an action")
+}
+
+func TestRisksFollowFromEffect(t *testing.T) {
+	t.Parallel()
+	restarts := Effect{Programs: []Program{{Name: "etcd", State: running}}}
+	for name, tc := range map[string]struct {
+		effect Effect
+		want   []Risk
+	}{
+		"not known":  {Effect{}, []Risk{Restart, Reconfigure}},
+		"a program":  {restarts, []Risk{Restart}},
+		"a file":     {changing(fstab), []Risk{Reconfigure}},
+		"both":       {restarts.with(fstab), []Risk{Restart, Reconfigure}},
+		"older data": {Effect{Programs: restarts.Programs, Loses: "writes", Weakens: true}, []Risk{Restart, Loss, Safeguards}},
+	} {
+		if got := tc.effect.Consents(); !slices.Equal(got, tc.want) {
+			t.Errorf("%s: got %q", name, got)
+		}
 	}
 }

@@ -11,12 +11,13 @@ import (
 	"strconv"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/host/service"
 )
 
 // planOwner gives etcd's data to the user of its unit, and starts the unit.
-func planOwner(ctx context.Context, n *Node, _ Task) (*Plan, error) {
-	unit, dir := n.Facts.Etcd.Unit, n.Report.Data.Path
+func planOwner(ctx context.Context, n *Node, _ decision.GiveData) (*Plan, error) {
+	unit, dir := n.Etcd.Unit, n.Report.Data.Path
 	status, err := (&service.Systemd{Name: unit}).Status(ctx)
 	switch {
 	case err != nil:
@@ -38,7 +39,7 @@ func planOwner(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 
 	start := p.Do
 	p.Does = fmt.Sprintf("give the data in %s to the user %s, and %s", dir, status.User, p.Does)
-	p.Second = Restart
+	p.Effect = p.with(dir)
 	p.Do = func(ctx context.Context, keep string) error {
 		if err := giveData(dir, uid, gid, keep); err != nil {
 			return err

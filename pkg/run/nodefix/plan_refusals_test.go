@@ -30,6 +30,19 @@ func checkRefusal(t *testing.T, name string, err error, text string) {
 	}
 }
 
+// planOf returns the plan of an action, without the rules for all actions.
+func planOf(t *testing.T, n *Node, a decision.Action) (*Plan, error) {
+	t.Helper()
+	row, err := rowNamed(a.Traits().Name)
+	kit.Must(t, err)
+
+	p, err := row.plan(t.Context(), n, a)
+	if err == nil && !p.IsKnown() {
+		t.Errorf("%+v has a plan without an effect", a)
+	}
+	return p, err
+}
+
 // stoppedReport returns the report of a node with intact data, whose etcd and kubelet are stopped.
 func stoppedReport(t *testing.T) *topology.Report {
 	t.Helper()
@@ -39,28 +52,26 @@ func stoppedReport(t *testing.T) *topology.Report {
 func TestCheckRefusals(t *testing.T) {
 	t.Parallel()
 	const events = "etcd-events.service"
-	kubelet := decision.Action{Kind: decision.StartKubelet}
-	unit := func(name string) decision.Action { return decision.Action{Kind: decision.StartUnit, Arg: name} }
+	kubelet := decision.StartKubelet{}
 	unchanged := func(*topology.Report) {}
-
 	for name, tc := range map[string]struct {
 		action  decision.Action
 		change  func(*topology.Report)
 		refusal string
 	}{
-		"the kubelet":         {kubelet, unchanged, ""},
-		"an unknown kind":     {decision.Action{Kind: "reboot"}, unchanged, "reboot"},
+		"a procedure":         {decision.Rejoin{}, unchanged, "rejoin"},
 		"without root":        {kubelet, func(r *topology.Report) { r.Root = false }, "root"},
 		"--force-new-cluster": {kubelet, func(r *topology.Report) { r.Etcd.ForceNewCluster = true }, safety.ErrForced.Error()},
-		"a load balancer":     {unit("haproxy.service"), unchanged, ""},
-		"another unit":        {unit("etcd.service"), unchanged, "etcd.service"},
-		"events":              {unit(events), unchanged, ""},
-		"events without data": {unit(events), func(r *topology.Report) { r.Events.HasData = false }, "without its data"},
+		"another unit":        {decision.StartUnit{Unit: "etcd.service"}, unchanged, "neither a load balancer"},
+		"events without data": {decision.StartUnit{Unit: events}, func(r *topology.Report) { r.Events.HasData = false }, "without its data"},
 	} {
-		r := stoppedReport(t)
-		r.Events = &topology.Events{Component: topology.Component{Unit: events}, HasData: true}
-		tc.change(r)
-		checkRefusal(t, name, Check(r, tc.action), tc.refusal)
+		n := &Node{Facts: &node.Facts{Runs: node.Runs{Path: t.TempDir()}}, Report: stoppedReport(t)}
+		n.Report.Events = &topology.Events{Component: topology.Component{Unit: events}, HasData: true}
+		kit.Must(t, n.check(kubelet))
+
+		tc.change(n.Report)
+		_, err := n.plan(t.Context(), Task{Do: tc.action})
+		checkRefusal(t, name, err, tc.refusal)
 	}
 }
 
@@ -87,7 +98,7 @@ func TestMoveAsideRefusals(t *testing.T) {
 		wal := datadir.WALDir(n.Report.Data.Path)
 		kit.Must(t, os.MkdirAll(wal, 0o700))
 
-		task := Task{Action: decision.Action{Kind: decision.MoveAside}}
+		task := Task{Do: decision.MoveAside{}}
 		task.Digest = n.Preview(t.Context(), task).Digest
 		tc.change(n.Report, &task)
 		_, err := n.Do(t.Context(), task)
@@ -107,38 +118,37 @@ func TestPlanRefusals(t *testing.T) {
 	masked := func(n *Node) { n.Report.Failure = &symptom.Failure{Kubelet: &symptom.FailedUnit{Masked: true}} }
 
 	for _, tc := range []struct {
-		kind    decision.Kind
-		arg     string
+		action  decision.Action
 		change  func(*Node)
 		refusal string
 	}{
-		{decision.RestartComponent, "etcd", unchanged, ""},
-		{decision.RestartComponent, "sshd", unchanged, "not a component"},
-		{decision.RestartKubelet, "", unchanged, ""},
-		{decision.RestartKubelet, "", masked, "masked"},
-		{decision.SetHostname, "", unchanged, ""},
-		{decision.SetHostname, "", func(n *Node) { n.Facts.Kubelet.FormerHostname = "" }, "not changed"},
-		{decision.PullImage, "etcd", unchanged, ""},
-		{decision.PullImage, "etcd", func(n *Node) { n.Facts.Etcd.Unit = "etcd.service" }, "no image"},
-		{decision.EndLeftover, "", unchanged, "outside its pod"},
-		{decision.ReplaceEvents, "", unchanged, "has no etcd"},
-		{decision.ReplaceEvents, "", func(n *Node) { n.Facts.Events = new(node.Events) }, "has no other"},
+		{decision.Restart{Component: "etcd"}, unchanged, ""},
+		{decision.Restart{Component: "sshd"}, unchanged, "not a component"},
+		{decision.RestartKubelet{}, unchanged, ""},
+		{decision.RestartKubelet{}, masked, "masked"},
+		{decision.SetHostname{}, unchanged, ""},
+		{decision.SetHostname{}, func(n *Node) { n.Kubelet.FormerHostname = "" }, "not changed"},
+		{decision.PullImage{Component: "etcd"}, unchanged, ""},
+		{decision.PullImage{Component: "etcd"}, func(n *Node) { n.Etcd.Unit = "etcd.service" }, "no image"},
+		{decision.EndLeftover{}, unchanged, "outside its pod"},
+		{decision.ReplaceEvents{}, unchanged, "has no etcd"},
+		{decision.ReplaceEvents{}, func(n *Node) { n.Events = new(node.Events) }, "has no other"},
 	} {
 		n := &Node{Facts: &node.Facts{Etcd: node.EtcdOf(staticpod.File{Manifest: manifest})}, Report: stoppedReport(t)}
 		n.Report.Data.Path = t.TempDir()
-		n.Facts.Manifests.Err = fs.ErrNotExist
-		n.Facts.Kubelet.FormerHostname = "cp3"
+		n.Manifests.Err = fs.ErrNotExist
+		n.Kubelet.FormerHostname = "cp3"
 		tc.change(n)
 
-		_, err := table()[tc.kind].plan(t.Context(), n, Task{Action: decision.Action{Kind: tc.kind, Arg: tc.arg}})
-		checkRefusal(t, string(tc.kind), err, tc.refusal)
+		_, err := planOf(t, n, tc.action)
+		checkRefusal(t, tc.action.Traits().Name, err, tc.refusal)
 	}
 }
 
 // A helper pod that stopped the kubelet would lose its connection.
 func TestHelperPodKeepsKubelet(t *testing.T) { // not parallel: it sets a variable
 	plan := func(unit string) error {
-		_, err := planEtcdStop(t.Context(), &Node{Facts: &node.Facts{Etcd: node.Etcd{Unit: unit}}}, Task{})
+		_, err := planEtcdStop(t.Context(), &Node{Facts: &node.Facts{Etcd: node.Etcd{Unit: unit}}}, decision.StopEtcd{})
 		return err
 	}
 	checkRefusal(t, "a static pod", plan(""), "")

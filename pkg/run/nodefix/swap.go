@@ -11,7 +11,6 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
-	"github.com/etcd-restore/etcd-restore/pkg/run/nodefiles"
 )
 
 const (
@@ -21,8 +20,8 @@ const (
 )
 
 // planSwap turns swap off, also for the next boot, and restarts the kubelet. By default, the kubelet does not start with swap.
-func planSwap(ctx context.Context, n *Node, _ Task) (*Plan, error) {
-	kubelet, err := planKubelet(ctx, n, Task{Action: decision.Action{Kind: decision.RestartKubelet}})
+func planSwap(ctx context.Context, n *Node, _ decision.DisableSwap) (*Plan, error) {
+	kubelet, err := planKubeletRestart(ctx, n, decision.RestartKubelet{})
 	if err != nil {
 		return nil, err
 	}
@@ -31,7 +30,7 @@ func planSwap(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 		return nil, err
 	}
 	if len(devices) == 0 { // an earlier attempt was interrupted, or the user has turned it off
-		kubelet.Second = Restart
+
 		if n.kubeletWorks() {
 			kubelet.Do = doNothing
 		}
@@ -43,8 +42,11 @@ func planSwap(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 	}
 
 	after, lines := withoutSwap(before)
-	p := &Plan{State: kubelet.State, Since: kubelet.Since, Second: Restart}
+	p := &Plan{State: kubelet.State, Since: kubelet.Since, Effect: kubelet.with(swapTarget)}
 	p.Does = fmt.Sprintf("turn off the swap in %s, also for the next boot, and %s", strings.Join(devices, ", "), kubelet.Does)
+	if len(lines) > 0 {
+		p.Effect = p.with(fstab)
+	}
 	for _, line := range lines {
 		p.Lines = append(p.Lines, fstab+": "+line)
 	}
@@ -52,7 +54,7 @@ func planSwap(ctx context.Context, n *Node, _ Task) (*Plan, error) {
 
 	p.Do = func(ctx context.Context, keep string) error {
 		if len(lines) > 0 { // the boot comes first, because the diagnosis no longer finds this action once the swap is off
-			if err := nodefiles.Rewrite(keep, fstab, after); err != nil {
+			if err := rewrite(keep, fstab, after); err != nil {
 				return err
 			}
 		}

@@ -11,14 +11,16 @@ import (
 func TestEachActionHasRow(t *testing.T) {
 	t.Parallel()
 	rows := actions.Table()
-	for kind := range table() {
-		if !slices.ContainsFunc(rows, func(r actions.Row) bool { return r.Kind == kind && !r.ByRecover }) {
-			t.Errorf("the action %q has no row in test/e2e/actions", kind)
+	for _, a := range Actions() {
+		if !slices.ContainsFunc(rows, func(r actions.Row) bool { return r.Do.Traits().Name == a.Traits().Name && !r.ByRecover }) {
+			t.Errorf("the action %T has no row in test/e2e/actions", a)
 		}
 	}
 	for _, r := range rows {
+		_, unknown := rowNamed(r.Do.Traits().Name)
+		isCheck := r.Do.Traits().Name == Preflight{}.Traits().Name
 		isComplete := r.Works != "" && len(r.KillWhen) > 0
-		if !Knows(r.Kind) && !r.ByRecover || r.Kind != Preflight && (r.OnlyPreview || !isComplete) {
+		if unknown != nil && !r.ByRecover || !isCheck && (r.OnlyPreview || !isComplete) {
 			t.Errorf("the row %q needs an action, Works and KillWhen", r.Name())
 		}
 	}

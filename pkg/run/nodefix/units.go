@@ -11,15 +11,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/host/controlplane"
 	"github.com/etcd-restore/etcd-restore/pkg/host/cri"
+	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/host/service"
-)
-
-// The states in a plan.
-const (
-	running = "running"
-	stopped = "stopped"
-	failed  = "failed"
-	looping = "crash-looping"
 )
 
 // startTimeout is how long a program may take to run after its start, and to answer.
@@ -56,10 +49,12 @@ func (n *Node) planUnit(ctx context.Context, name string) (*Plan, error) {
 		p.State = failed
 	}
 
-	enable := status.Disabled && !n.Facts.Setup.InstalledBy(nodesetup.Minikube)
+	p.Programs = []Program{{Name: name, State: p.State}}
+
+	enable := status.Disabled && !n.Setup.InstalledBy(nodesetup.Minikube)
 	if enable {
 		p.Does = "enable and " + p.Does
-		p.Second = Reconfigure
+		p.Changes = []string{"the start of " + name + " at boot"}
 	}
 	p.Do = func(ctx context.Context, _ string) error {
 		ctx, cancel := context.WithTimeout(ctx, startTimeout)
@@ -74,9 +69,17 @@ func (n *Node) planUnit(ctx context.Context, name string) (*Plan, error) {
 	return p, nil
 }
 
-// planOtherUnit starts the unit Arg.
-func planOtherUnit(ctx context.Context, n *Node, t Task) (*Plan, error) {
-	return n.planUnit(ctx, t.Arg)
+// planOtherUnit starts a load balancer, or the etcd for events with its data. Any other unit may start the main etcd, and a
+// request is not code (I10).
+func planOtherUnit(ctx context.Context, n *Node, a decision.StartUnit) (*Plan, error) {
+	isEvents := n.Report.Events != nil && n.Report.Events.Unit == a.Unit
+	switch {
+	case isEvents && !n.Report.Events.HasData:
+		return nil, refuse("%s would start without its data", a.Unit)
+	case !isEvents && !node.IsBalancer(a.Unit):
+		return nil, refuse("%q is neither a load balancer nor the etcd for events", a.Unit)
+	}
+	return n.planUnit(ctx, a.Unit)
 }
 
 // planUnitRestart is like planUnit, but first stops the unit.
@@ -87,7 +90,7 @@ func (n *Node) planUnitRestart(ctx context.Context, name string, grace time.Dura
 	}
 
 	p.Does = "restart " + name
-	if p.Second == Reconfigure {
+	if len(p.Changes) > 0 {
 		p.Does = "enable and " + p.Does
 	}
 	start := p.Do
@@ -129,20 +132,23 @@ func await(ctx context.Context, check func(context.Context) error) error {
 }
 
 // planRuntime starts the container runtime, or restarts it if it does not answer. Its containers keep running.
-func planRuntime(ctx context.Context, n *Node, t Task) (*Plan, error) {
-	endpoint := n.Facts.Runtime.Endpoint
+func planRuntime(ctx context.Context, n *Node, a decision.StartRuntime) (*Plan, error) {
+	endpoint := n.Runtime.Endpoint
 	name := nodesetup.RuntimeUnit(endpoint) + ".service"
 	p, err := n.planUnit(ctx, name)
-	if err == nil && p.State == running && n.Facts.Runtime.Err != nil {
+	if err == nil && p.State == running && n.Runtime.Err != nil {
 		p, err = n.planUnitRestart(ctx, name, etcdGrace)
 	}
 	if err != nil {
 		return nil, err
 	}
 
-	if t.Arg == decision.WithoutKubelet {
+	if a.WithoutKubelet {
 		start := p.Do
 		p.Does += ", with the kubelet stopped"
+		if n.Report.Kubelet.Running {
+			p.Programs = append(p.Programs, n.kubelet())
+		}
 		p.Do = func(ctx context.Context, keep string) error {
 			if err := controlplane.KubeletUnit().Stop(ctx, etcdGrace); err != nil {
 				return err
@@ -166,36 +172,45 @@ func planRuntime(ctx context.Context, n *Node, t Task) (*Plan, error) {
 
 // kubeletWorks reports whether the kubelet runs, and is healthy.
 func (n *Node) kubeletWorks() bool {
-	k := n.Facts.Kubelet
+	k := n.Kubelet
 	return k.Err == nil && k.State.Healthy == nil
 }
 
-// planKubelet starts or restarts the kubelet. A restart ends the back-off of its containers, and leaves them running.
-func planKubelet(ctx context.Context, n *Node, t Task) (*Plan, error) {
-	name := controlplane.KubeletUnit().Name
-	k := n.Facts.Kubelet
-	healthz := cmp.Or(k.Config.Healthz, controlplane.DefaultHealthz)
-	restart := func(ctx context.Context) error { return controlplane.RestartKubelet(ctx, healthz) }
-
-	if t.Kind != decision.StartKubelet && k.Err == nil { // that also works without systemd, and in a helper pod
-		if unit := n.Report.Failure; unit != nil && unit.Kubelet.IsMasked() {
-			return nil, fmt.Errorf("%s is masked", name)
-		}
-		do := func(ctx context.Context, _ string) error { return restart(ctx) }
-		return &Plan{Does: "restart " + name, State: running, Since: k.State.Started, Do: do}, nil
-	}
-
-	p, err := n.planUnit(ctx, name)
+// planKubeletStart starts the kubelet.
+func planKubeletStart(ctx context.Context, n *Node, _ decision.StartKubelet) (*Plan, error) {
+	p, err := n.planUnit(ctx, controlplane.KubeletUnit().Name)
 	if err != nil {
 		return nil, err
 	}
-	if t.Kind != decision.StartKubelet && p.Second == "" { // a crash-looping kubelet may run by the time of the work
-		p.Does = "restart " + name
-	}
+
 	return p.then(func(ctx context.Context) error {
-		if state, err := controlplane.FindKubelet(ctx, healthz); err == nil && state.Healthy == nil {
+		if state, err := controlplane.FindKubelet(ctx, n.healthz()); err == nil && state.Healthy == nil {
 			return nil
 		}
-		return restart(ctx)
+		return controlplane.RestartKubelet(ctx, n.healthz())
 	}), nil
 }
+
+// planKubeletRestart restarts the kubelet. That ends the back-off of its containers, and leaves them running.
+func planKubeletRestart(ctx context.Context, n *Node, _ decision.RestartKubelet) (*Plan, error) {
+	name := controlplane.KubeletUnit().Name
+	if n.Kubelet.Err != nil {
+		p, err := planKubeletStart(ctx, n, decision.StartKubelet{})
+		if err == nil && len(p.Changes) == 0 { // a crash-looping kubelet may run by the time of the work
+			p.Does = "restart " + name
+		}
+		return p, err
+	}
+	if unit := n.Report.Failure; unit != nil && unit.Kubelet.IsMasked() {
+		return nil, fmt.Errorf("%s is masked", name)
+	}
+
+	// This also works without systemd, and in a helper pod.
+	do := func(ctx context.Context, _ string) error { return controlplane.RestartKubelet(ctx, n.healthz()) }
+	p := &Plan{Does: "restart " + name, State: running, Since: n.Kubelet.State.Started, Do: do}
+	p.Programs = []Program{{Name: name, State: running}}
+	return p, nil
+}
+
+// healthz returns the URL at which the kubelet reports its health.
+func (n *Node) healthz() string { return cmp.Or(n.Kubelet.Config.Healthz, controlplane.DefaultHealthz) }

@@ -165,8 +165,8 @@ func checkNode(facts *node.Facts, startsKubelet bool) error {
 		case o.Name == topology.NoManifest:
 			next = hint.Advise("restore the manifest of etcd first; or let kubeadm do everything: kubeadm join phase etcd-join --control-plane, " +
 				"which may fail after two minutes with \"can only promote a learner\" before Kubernetes 1.36, although etcd is a member then; before 1.33, use kubeadm join phase control-plane-join etcd --control-plane")
-		case len(o.Steps) > 0 && o.Steps[0].Do == topology.DoOn:
-			next = hint.Advise("%s", o.Steps[0].Arg)
+		case topology.FirstCommand(o.Steps) != "":
+			next = hint.Advise("%s", topology.FirstCommand(o.Steps))
 		}
 		return hint.New(fmt.Errorf("%w: %s", safety.ErrNode, strings.TrimSuffix(o.Message, ".")), "%s", next)
 	}

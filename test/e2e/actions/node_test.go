@@ -167,7 +167,7 @@ func (n *node) expand(t *testing.T, text string) string {
 	if !strings.Contains(text, "$") {
 		return text
 	}
-	return n.must(t, `printf %s "`+text+`"`)
+	return n.must(t, `printf %s "`+strings.ReplaceAll(text, `"`, `\"`)+`"`)
 }
 
 // failure returns the end of the trace of a script.

@@ -32,7 +32,7 @@ func TestEachRemedyIsTested(t *testing.T) {
 
 	for _, match := range kinds {
 		kind := remedy.Kind(match[1])
-		hasRow := slices.ContainsFunc(Table(), func(r Row) bool { return r.ByRecover && string(r.Kind) == string(kind) })
+		hasRow := slices.ContainsFunc(Table(), func(r Row) bool { return r.ByRecover && r.Do.Traits().Name == string(kind) })
 		if kind.Acts() && kind != remedy.Act && !hasRow && procedures[kind] == nil {
 			t.Errorf("the remedy %q has neither a row nor an entry in procedures", kind)
 		}

@@ -21,9 +21,8 @@ const (
 
 // Row is the test of an action. Its scripts run on the node in "bash -eu", with the functions in testdata/functions.sh.
 type Row struct {
-	Kind    decision.Kind
-	Arg     string // the node's shell expands it after Break
-	Variant string // distinguishes the rows of one kind
+	Do      decision.Action // the node's shell expands its fields after Break
+	Variant string          // distinguishes the rows of one kind
 	On      Setup
 
 	// ByRecover is true if the test runs recover on the node, for example because no single request carries out the action.
@@ -50,8 +49,13 @@ type Row struct {
 	Crashing []string // what keeps starting and ending after Break
 }
 
+// preflight is sent like nodefix.Preflight, whose tests import this package.
+type preflight struct{}
+
+func (preflight) Traits() decision.Traits { return decision.Traits{Name: "preflight"} }
+
 // Name returns the name of the row's subtest.
-func (r Row) Name() string { return strings.TrimSpace(string(r.Kind) + " " + r.Variant) }
+func (r Row) Name() string { return strings.TrimSpace(r.Do.Traits().Name + " " + r.Variant) }
 
 // Table returns all rows. Those for one kind of node are adjacent, so that they can share it.
 func Table() []Row {

@@ -6,8 +6,7 @@ import "github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 func fileRows() []Row {
 	return []Row{
 		{
-			Kind:  decision.ChangeAddress,
-			Arg:   "$(address)",
+			Do:    decision.ChangeAddress{Address: "$(address)"},
 			Moves: true,
 			Break: `save $pki/apiserver.key
 				sed -n 's/.*--advertise-address=//p' $manifests/kube-apiserver.yaml | remember old`,
@@ -23,7 +22,7 @@ func fileRows() []Row {
 			},
 		},
 		{
-			Kind: decision.SetHostname,
+			Do: decision.SetHostname{},
 			Break: `halt etcd kube-apiserver kube-controller-manager kube-scheduler
 				hostname renamed
 				echo renamed >/etc/hostname
@@ -38,8 +37,7 @@ func fileRows() []Row {
 			Crashing: []string{containers},
 		},
 		{
-			Kind:    decision.SetFlag,
-			Arg:     decision.Flag{Component: "kube-apiserver", Name: "etcd-servers", Value: "https://127.0.0.1:2379"}.Arg(),
+			Do:      decision.SetFlag{Component: "kube-apiserver", Name: "etcd-servers", Value: "https://127.0.0.1:2379"},
 			Variant: "in a pod",
 			Break: `save_kubeadm_config
 				edit_kubeadm_config 's|apiServer: {}|apiServer: {extraArgs: [{name: etcd-servers, value: "https://127.0.0.1:2479"}]}|'
@@ -51,8 +49,7 @@ func fileRows() []Row {
 			Crashing: []string{apiServer},
 		},
 		{
-			Kind: decision.RevertManifest,
-			Arg:  "kube-apiserver",
+			Do: decision.RevertManifest{Component: "kube-apiserver"},
 			Break: `await has_ready_mirror kube-apiserver
 				break_api_server 's|image: .*|&-mistyped|'`,
 			Works:    `is_unchanged $manifests/kube-apiserver.yaml; healthy`,
@@ -60,7 +57,7 @@ func fileRows() []Row {
 			Changes:  []string{kubelet, apiServer, manifests + "kube-apiserver.yaml"},
 		},
 		{
-			Kind: decision.SetDataDir, // without an API server, so that the kubelet does not learn of the empty cluster
+			Do: decision.SetDataDir{}, // without an API server, so that the kubelet does not learn of the empty cluster
 			Break: `save $manifests/etcd.yaml $manifests/kube-apiserver.yaml
 				rm $manifests/kube-apiserver.yaml
 				stop_containers kube-apiserver
@@ -74,16 +71,14 @@ func fileRows() []Row {
 			Changes:  []string{kubelet, etcd, "etcd *", manifests + "etcd.yaml"}, // etcd has served an empty cluster
 		},
 		{
-			Kind:     decision.MoveStray,
-			Arg:      "kube-scheduler.yaml.bak",
+			Do:       decision.MoveStray{File: "kube-scheduler.yaml.bak"},
 			Break:    `cp $manifests/kube-scheduler.yaml /etc/kubernetes/copy; mv /etc/kubernetes/copy $manifests/kube-scheduler.yaml.bak`,
 			Works:    `test ! -e $manifests/kube-scheduler.yaml.bak; ls /var/lib/etcd-restore/kept-*$manifests/kube-scheduler.yaml.bak; healthy`,
 			KillWhen: []string{`ls /var/lib/etcd-restore/kept-*$manifests/kube-scheduler.yaml.bak`},
 			Changes:  []string{kubelet, scheduler, manifests + "kube-scheduler.yaml.bak"},
 		},
 		{
-			Kind: decision.RestoreManifest,
-			Arg:  "kube-scheduler",
+			Do: decision.RestoreManifest{Component: "kube-scheduler"},
 			Break: `mv $manifests/kube-scheduler.yaml /root
 				await not has_pod kube-scheduler`,
 			Works:    `cmp /root/kube-scheduler.yaml $manifests/kube-scheduler.yaml; healthy`,
@@ -92,7 +87,7 @@ func fileRows() []Row {
 			Changes:  []string{kubelet, scheduler, manifests + "kube-scheduler.yaml"},
 		},
 		{
-			Kind: decision.RenewCertificates,
+			Do: decision.RenewCertificates{},
 			Break: `expire $pki/ca <$pki/apiserver-kubelet-client.crt | remember expired
 				recall expired >$pki/apiserver-kubelet-client.crt
 				expired=$(client_of /etc/kubernetes/admin.conf | expire $pki/ca | base64 -w0)
@@ -107,8 +102,7 @@ func fileRows() []Row {
 			Changes:  []string{"/etc/kubernetes/admin.conf", "/root/.kube/config", pki + "apiserver-kubelet-client.*"},
 		},
 		{
-			Kind:     decision.CreateCertificate,
-			Arg:      "etcd-peer",
+			Do:       decision.CreateCertificate{Name: "etcd-peer"},
 			Break:    `rm $pki/etcd/peer.key`,
 			Works:    `is_pair $pki/etcd/peer $pki/etcd/ca -verify_ip "$(address)"`,
 			KillWhen: []string{`test -e $pki/etcd/peer.key`},

@@ -6,7 +6,7 @@ import "github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 func objectRows() []Row {
 	return []Row{
 		{
-			Kind: decision.PublishAddress,
+			Do: decision.PublishAddress{},
 			Break: `old=$(address | sed 's/[0-9]*$/99/')
 				kubectl -n kube-system create configmap kube-proxy --from-literal "kubeconfig.conf=server: https://$old:6443"
 				remember_process kube-proxy "$(kube_proxy)"
@@ -21,14 +21,14 @@ func objectRows() []Row {
 			Changes:  []string{members, configMaps + "kube-system/kube-proxy", "container sleep"}, // that is the lab's kube-proxy
 		},
 		{
-			Kind:     decision.PublishDataDir,
+			Do:       decision.PublishDataDir{},
 			Break:    `edit_kubeadm_config 's|dataDir: /var/lib/etcd|&-old|'`,
 			Works:    `kubeadm_config | grep 'dataDir: /var/lib/etcd$'; grep -r 'dataDir: /var/lib/etcd-old' /var/lib/etcd-restore/kept-*`,
 			KillWhen: []string{`ls /var/lib/etcd-restore/kept-*/configmaps/kubeadm-config/*`},
 			Changes:  []string{kubeadmConfig},
 		},
 		{
-			Kind:      decision.SetFlag,
+			Do:        decision.SetFlag{},
 			Variant:   "in kubeadm-config",
 			ByRecover: true, // so that the test also covers the diagnosis
 			Break: `install -D -m 600 /etc/kubernetes/admin.conf /root/.kube/config
@@ -40,8 +40,7 @@ func objectRows() []Row {
 			Changes:  []string{kubeadmConfig, answers, "/root/.config"},
 		},
 		{
-			Kind:     decision.MarkControlPlane,
-			Arg:      decision.WithTaint,
+			Do:       decision.MarkControlPlane{Taint: true},
 			Break:    `kubectl label node cp1 node-role.kubernetes.io/control-plane-`,
 			Works:    `kubectl get node -l node-role.kubernetes.io/control-plane -o 'jsonpath={.items[*].spec.taints[*].key}' | grep -F control-plane`,
 			Repair:   `kubectl taint node cp1 node-role.kubernetes.io/control-plane-`,

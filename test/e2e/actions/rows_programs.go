@@ -6,7 +6,7 @@ import "github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 func programRows() []Row {
 	return []Row{
 		{
-			Kind: decision.EndLeftover,
+			Do: decision.EndLeftover{},
 			Break: `mapfile -d '' command </proc/"$(pgrep -x etcd)"/cmdline
 				halt etcd kube-apiserver
 				setsid "${command[@]}" >/dev/null 2>&1 </dev/null &
@@ -21,7 +21,7 @@ func programRows() []Row {
 			Crashing: []string{etcd, apiServer},
 		},
 		{
-			Kind:    decision.StartEtcd,
+			Do:      decision.StartEtcd{},
 			Variant: "in a pod",
 			Break: `remember_process kubelet
 				kill -STOP "$(recall kubelet)"
@@ -31,7 +31,7 @@ func programRows() []Row {
 			Changes:  []string{kubelet, etcd, apiServer},
 		},
 		{
-			Kind:        decision.StopEtcd,
+			Do:          decision.StopEtcd{},
 			Variant:     "in a pod",
 			Works:       `not pgrep -x etcd; not pgrep -x kubelet`,
 			AfterReboot: `healthy`, // "move aside" or a rejoin follows, and only these keep the old member from starting
@@ -40,8 +40,7 @@ func programRows() []Row {
 			Changes:     []string{kubelet, etcd},
 		},
 		{
-			Kind: decision.PullImage,
-			Arg:  "kube-scheduler",
+			Do: decision.PullImage{Component: "kube-scheduler"},
 			Break: `for program in /var/lib/containerd/*.overlayfs/snapshots/*/fs/usr/local/bin/kube-scheduler; do
 					rm "$program"
 					install /dev/null "$program"
@@ -54,8 +53,7 @@ func programRows() []Row {
 			Crashing: []string{scheduler},
 		},
 		{
-			Kind:     decision.RestartComponent,
-			Arg:      "kube-scheduler",
+			Do:       decision.Restart{Component: "kube-scheduler"},
 			Variant:  "a pod",
 			Break:    `remember_process kube-scheduler`,
 			Works:    `has_ended kube-scheduler; healthy`,
@@ -64,7 +62,7 @@ func programRows() []Row {
 			Restarts: []string{scheduler},
 		},
 		{
-			Kind: decision.DisableSwap, // the nodes share the machine's swap, so this node only sees a device
+			Do: decision.DisableSwap{}, // the nodes share the machine's swap, so this node only sees a device
 			Break: `printf '#!/bin/sh\n[ "$*" = /no-swapfile ] && umount /proc/swaps\n' | install /dev/stdin /opt/bin/swapoff
 				printf 'Filename Type Size Used Priority\n/no-swapfile file 1024 0 -2\n' >"$notes/swaps"
 				mount --bind "$notes/swaps" /proc/swaps
@@ -83,16 +81,15 @@ func programRows() []Row {
 			Crashing: []string{kubelet},
 		},
 		{
-			Kind:     decision.StartRuntime,
+			Do:       decision.StartRuntime{},
 			Break:    `systemctl disable --now containerd`,
 			Works:    `systemctl is-enabled containerd; healthy`,
 			KillWhen: []string{`systemctl is-enabled containerd`, `test -S /run/containerd/containerd.sock`},
 			Changes:  []string{containerd, enabled + containerd},
 		},
 		{
-			Kind:        decision.StartRuntime,
-			Arg:         decision.WithoutKubelet,
-			Variant:     decision.WithoutKubelet,
+			Do:          decision.StartRuntime{WithoutKubelet: true},
+			Variant:     "without kubelet",
 			Break:       `systemctl stop containerd`,
 			Works:       `not systemctl is-active kubelet; systemctl is-active containerd; crictl version`,
 			AfterReboot: `healthy`, // the kubelet only stays stopped for the restore or the rejoin that follows
@@ -101,14 +98,14 @@ func programRows() []Row {
 			Changes:     []string{containerd, kubelet},
 		},
 		{
-			Kind:     decision.StartKubelet,
+			Do:       decision.StartKubelet{},
 			Break:    `systemctl disable --now kubelet`,
 			Works:    `systemctl is-enabled kubelet; healthy`,
 			KillWhen: []string{`systemctl is-enabled kubelet`, `pgrep -x kubelet`},
 			Changes:  []string{kubelet, enabled + kubelet},
 		},
 		{
-			Kind:     decision.RestartKubelet,
+			Do:       decision.RestartKubelet{},
 			Break:    `remember_process kubelet`,
 			Works:    `has_ended kubelet; healthy`,
 			KillWhen: []string{`has_ended kubelet`},

@@ -6,7 +6,7 @@ import "github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 func unitRows() []Row {
 	return []Row{
 		{
-			Kind:     decision.StartEtcd,
+			Do:       decision.StartEtcd{},
 			Variant:  "in a unit",
 			Break:    `systemctl disable --now etcd`,
 			Works:    `systemctl is-enabled etcd; healthy`,
@@ -14,8 +14,7 @@ func unitRows() []Row {
 			Changes:  []string{etcdUnit, enabled + etcdUnit},
 		},
 		{
-			Kind:     decision.RestartComponent,
-			Arg:      "etcd",
+			Do:       decision.Restart{Component: "etcd"},
 			Variant:  "a unit",
 			Break:    `remember_process etcd`,
 			Works:    `has_ended etcd; healthy`,
@@ -24,7 +23,7 @@ func unitRows() []Row {
 			Restarts: []string{etcdUnit},
 		},
 		{
-			Kind:        decision.StopEtcd,
+			Do:          decision.StopEtcd{},
 			Variant:     "in a unit",
 			Works:       `not pgrep -x etcd; not systemctl is-active etcd`,
 			AfterReboot: `healthy`, // "move aside" or a rejoin follows, and only these keep the old member from starting
@@ -33,15 +32,14 @@ func unitRows() []Row {
 			Changes:     []string{etcdUnit},
 		},
 		{
-			Kind:     decision.StartUnit,
-			Arg:      "haproxy.service",
+			Do:       decision.StartUnit{Unit: "haproxy.service"},
 			Break:    `systemctl disable --now haproxy`,
 			Works:    `systemctl is-enabled haproxy; systemctl is-active haproxy`,
 			KillWhen: []string{`systemctl is-enabled haproxy`},
 			Changes:  []string{"haproxy.service", enabled + "haproxy.service"},
 		},
 		{
-			Kind: decision.GiveData,
+			Do: decision.GiveData{},
 			Break: `systemctl stop etcd
 				chown -R 0:0 /var/lib/etcd
 				save $etcd_unit
@@ -56,7 +54,7 @@ func unitRows() []Row {
 			Changes:  []string{etcdUnit, "mode /var/lib/etcd"},
 		},
 		{
-			Kind:  decision.MoveAside,
+			Do:    decision.MoveAside{},
 			Break: `systemctl stop etcd; cksum </var/lib/etcd/member/snap/db | remember db`,
 			Works: `test -f /var/lib/etcd/member
 				aside=(/var/lib/etcd-aside-*)
@@ -68,8 +66,7 @@ func unitRows() []Row {
 			Changes:  []string{"/var/lib/etcd/member", "mode /var/lib/etcd/member", "/var/lib/etcd-aside-*"},
 		},
 		{
-			Kind:    decision.SetFlag,
-			Arg:     decision.Flag{Component: "etcd", Name: "force-new-cluster"}.Arg(),
+			Do:      decision.SetFlag{Component: "etcd", Name: "force-new-cluster"},
 			Variant: "in a unit",
 			Break: `save $etcd_unit
 				sed -i 's/^ExecStart=.*/& --force-new-cluster/' $etcd_unit
@@ -79,8 +76,7 @@ func unitRows() []Row {
 			Changes:  []string{"/etc/systemd/system/etcd.service"},
 		},
 		{
-			Kind: decision.Remove,
-			Arg:  "$(recall member)",
+			Do: decision.RemoveMember{ID: "$(recall member)"},
 			Break: `etcdctl member add gone --learner --peer-urls https://127.0.0.1:2480 | awk '$1 == "Member" { print $2 }' | remember member
 				raise_alarm CORRUPT "$(recall member)"`,
 			Works:        `test "$(etcdctl member list | wc -l)" = 1; healthy`,
@@ -89,21 +85,21 @@ func unitRows() []Row {
 			Changes:      []string{members, alarms, "etcd key *", answers},
 		},
 		{
-			Kind:     decision.Disarm,
+			Do:       decision.Disarm{},
 			Break:    `raise_alarm NOSPACE dead1; raise_alarm NOSPACE dead2`,
 			Works:    `healthy; etcdctl put /writable yes`,
 			KillWhen: []string{`test "$(etcdctl alarm list | wc -l)" = 1`},
 			Changes:  []string{alarms},
 		},
 		{
-			Kind:     decision.PublishPeerURL,
+			Do:       decision.PublishPeerURL{},
 			Break:    `set_peer_url http://localhost:2380`,
 			Works:    `etcdctl member list | grep -F "https://$(address):2380"`,
 			KillWhen: []string{`etcdctl member list | grep -F "https://$(address):2380"`}, // it has not read the answer to its only request
 			Changes:  []string{members},
 		},
 		{
-			Kind:      decision.Compact, // with the defragmentation
+			Do:        decision.Compact{}, // with the defragmentation
 			ByRecover: true,
 			Break: `for _ in {1..8}; do head -c 1M /dev/zero | tr '\0' x | etcdctl put /filler; done
 				etcdctl put /filler small -w fields | sed -n 's/"Revision" : //p' | remember revision
@@ -119,14 +115,14 @@ func unitRows() []Row {
 			},
 			Changes: []string{alarms, answers, "/var/lib/etcd-restore/uploads", "/root/.config"},
 		},
-		{Kind: "preflight", OnlyPreview: true},
+		{Do: preflight{}, OnlyPreview: true},
 	}
 }
 
 // eventsRows returns the actions for the etcd for events.
 func eventsRows() []Row {
 	return []Row{{
-		Kind: decision.ReplaceEvents,
+		Do: decision.ReplaceEvents{},
 		Break: `systemctl stop etcd-events
 			head -c 64K /dev/urandom >/var/lib/etcd-events/member/snap/db`,
 		Works: `test "$(events cp1 get --print-value-only /registry/events/kept)" = value

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/nodefix"
 	"github.com/etcd-restore/etcd-restore/test/e2e/lab"
@@ -42,14 +41,14 @@ func (n *node) send(t *testing.T, r Row, accepted *nodefix.Preview, killWhen str
 		return n.sendRecover(t, accepted == nil, killWhen)
 	}
 
-	task := nodefix.Task{Action: decision.Action{Kind: r.Kind, Arg: n.expand(t, r.Arg)}}
+	task := nodefix.Task{Do: r.Do}
 	if accepted != nil {
 		task.Digest = accepted.Digest
 	}
 	request, err := json.Marshal(nodeapi.FixRequest{ClusterID: n.clusterID, Tasks: []nodefix.Task{task}, Apply: accepted != nil})
 	kit.Must(t, err)
 
-	o := n.runPlugin(t, killWhen, "node", "request", "fix", string(request))
+	o := n.runPlugin(t, killWhen, "node", "request", "fix", n.expand(t, string(request)))
 	if accepted == nil && o.Code == done {
 		var answer nodeapi.FixAnswer
 		kit.Must(t, json.Unmarshal([]byte(o.Stdout), &answer))

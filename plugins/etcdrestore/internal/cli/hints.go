@@ -56,12 +56,8 @@ func (o *ClusterOptions) EtcdLogins(plane *topology.ControlPlane) []string {
 	if plane.Verdict.State != topology.StateExternal {
 		return nil
 	}
-	for _, a := range plane.Decision().Actions {
-		if a.Is(decision.Ask) {
-			return o.Logins(strings.Fields(a.Arg)...)
-		}
-	}
-	return nil
+	ask, _ := decision.Find[decision.Ask](plane.Decision().Steps)
+	return o.Logins(ask.Hosts...)
 }
 
 // Unconnected returns the target for a command that takes no flags from this one.

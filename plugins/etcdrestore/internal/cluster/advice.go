@@ -5,16 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"path"
 	"slices"
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
-	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/archivers"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	helperpod "github.com/etcd-restore/etcd-restore/pkg/link/pod"
 	"github.com/etcd-restore/etcd-restore/pkg/link/ssh"
@@ -26,20 +25,24 @@ import (
 // advice writes commands that the user can paste, with the flags for the same nodes.
 type advice struct {
 	*cli.ClusterOptions
-	members string        // value of --members
-	source  string        // argument of recover; "" if it needs none
-	again   *hint.Command // asks the nodes again; nil is status
+	members string // value of --members
+	source  string // argument of recover; "" if it needs none
+
+	again func(exclude, destroyed []string) hint.Command // repeats recover, with further nodes; nil for status
 }
 
 // look returns the command that asks the nodes again, with these flags for the connection.
 func (o advice) look(flags string) string {
-	return cmp.Or(o.again, new(hint.Plugin("status"))).Via(flags).For(o)
+	if o.again != nil {
+		return o.again(nil, nil).Via(flags).For(o)
+	}
+	return hint.Plugin("status").Via(flags).For(o)
 }
 
 // recover returns the command that carries out the actions of the diagnosis.
 func (o advice) recover(plane *topology.ControlPlane) hint.Command {
 	if o.again != nil {
-		return *o.again
+		return o.again(nil, nil)
 	}
 
 	var excluded []string
@@ -53,35 +56,19 @@ func (o advice) recover(plane *topology.ControlPlane) hint.Command {
 
 // Commands returns the next steps as commands that the user can paste. It prints no shell for what recover does.
 func (o advice) Commands(plane *topology.ControlPlane) []string {
-	if o.StatefulSet.Target != "" { // recover has no actions on pods
-		return o.CommandsFor(plane, plane.Verdict.Steps)
+	reader := decision.Reader{ByHand: o.StatefulSet.Target != "" || o.members != ""} // recover has no --members
+	if !reader.ByHand && remedy.Choose(plane, false).ReplacesSteps() {
+		return []string{o.recover(plane).For(o)}
 	}
-
-	recoverCommand := o.recover(plane).For(o)
-	if remedy.Choose(plane, false).ReplacesSteps() && o.members == "" {
-		return []string{recoverCommand}
-	}
-	if without := remedy.RestoreWithout(plane); without != nil && without.NeedsShell && o.members == "" {
-		return append(o.beforeRestore(plane, without), recoverCommand)
-	}
-	return o.CommandsFor(plane, remedy.Steps(plane, plane.Decision().Actions))
+	return o.CommandsFor(plane, reader.List(plane.Decision().Steps))
 }
 
-// beforeRestore returns the commands and the condition that precede a restore without some nodes.
-func (o advice) beforeRestore(plane *topology.ControlPlane, without *remedy.Without, tried ...*remedy.Action) []string {
-	steps := o.CommandsFor(plane, remedy.Steps(plane, without.First, tried...))
-	if len(without.Destroyed) > 0 {
-		steps = append(steps, destroyedCondition(plane, without.Destroyed))
-	}
-	return steps
-}
-
-// CommandsFor converts steps to commands that the user can paste.
-func (o advice) CommandsFor(plane *topology.ControlPlane, steps []topology.Step) []string {
+// CommandsFor converts the list of a decision.Reader to commands that the user can paste.
+func (o advice) CommandsFor(plane *topology.ControlPlane, steps []decision.Step) []string {
 	return targetOf(o.ClusterOptions).commands(o, plane, steps)
 }
 
-func (onHosts) commands(o advice, plane *topology.ControlPlane, steps []topology.Step) (all []string) {
+func (onHosts) commands(o advice, plane *topology.ControlPlane, steps []decision.Step) (all []string) {
 	if plane.Verdict.State == topology.StateUnknown && !anyAnswered(plane) {
 		if wayIn := cli.InNode(o.ClusterOptions); wayIn != nil {
 			return wayIn
@@ -103,10 +90,10 @@ func (onHosts) commands(o advice, plane *topology.ControlPlane, steps []topology
 }
 
 // steps returns the command for each step that has one. saved is the file that the step save creates.
-func (o advice) steps(plane *topology.ControlPlane, steps []topology.Step, command func(_ *topology.ControlPlane, _ topology.Step, saved string) string) []string {
+func (o advice) steps(plane *topology.ControlPlane, steps []decision.Step, command func(_ *topology.ControlPlane, _ decision.Step, saved string) string) []string {
 	all := []string{}
 	for _, s := range steps {
-		if s.Do == topology.DoLogin && cli.InNode(o.ClusterOptions) != nil {
+		if decision.Is[decision.Login](s) && cli.InNode(o.ClusterOptions) != nil {
 			return append(all, cli.InNode(o.ClusterOptions)...)
 		}
 		if c := command(plane, s, snapshotName(plane)); c != "" {
@@ -119,87 +106,17 @@ func (o advice) steps(plane *topology.ControlPlane, steps []topology.Step, comma
 	return all
 }
 
-func (o advice) command(plane *topology.ControlPlane, s topology.Step, saved string) string {
-	switch s.Do {
-	case topology.DoWatch:
-		return hint.Plugin("status").Switch("watch").For(o)
-	case topology.DoStatus:
-		return o.status(plane)
-	case topology.DoCheck:
-		return hint.Plugin("check").For(o)
-	case topology.DoResume, topology.DoRollback:
-		return hint.Plugin(string(s.Do), s.Arg).For(o)
-	case topology.DoSave:
-		return saveCommand(plane, s, saved).For(o)
-	case topology.DoPlan:
-		return hint.Plugin("plan", o.planned(plane, s.Arg, saved)).Flag("members", o.members).Shell(exclusionFlags(plane)).For(o)
-	case topology.DoFixPaths:
-		return hint.Plugin("fix-paths").Switch("yes").For(o)
-	case topology.DoRebuild:
-		return hint.Plugin("rebuild", "SNAPSHOT").For(o)
-	case topology.DoLeaveOut:
-		return hint.Plugin("plan").Switch("help").For(o)
-	case topology.DoLogin:
-		if len(o.SSH) == 0 {
-			return o.look(o.overSSH(plane))
-		}
-		return o.login(plane.Node(s.Node))
-	case topology.DoRejoin:
-		return o.Rejoin(plane, s.Node)
-	case topology.DoOn:
-		return o.on(plane.Node(s.Node), s.Arg)
-	case topology.DoFetch:
-		dir := notation.NodePath{Node: s.Node, File: s.Arg}.String()
-		return hint.Plugin("save", path.Base(s.Arg)+".db").Flag("node", dir).Flag("tail", "include").For(o)
-	case topology.DoSalvage:
-		dir := notation.NodePath{Node: s.Node, File: s.Arg}.String()
-		return hint.Plugin("save", dir+".db").Flag("node", dir).Flag("tail", "include").For(o)
-	case topology.DoNote:
-		return "# " + s.Arg + ":"
-	case topology.DoAsk:
-		return o.askHosts(plane, s)
-	case topology.DoRecover:
-		return o.recover(plane).For(o)
-	case topology.DoRemove:
-		return o.removal(plane, plane.Node(s.Node))
-	case topology.DoEtcdctl:
-		return o.etcdctl(plane, s.Node, s.Arg)
-	}
-	return s.Arg
-}
-
-// saveCommand returns the command for a step that saves a snapshot.
-func saveCommand(plane *topology.ControlPlane, s topology.Step, file string) hint.Command {
-	if s.Arg != "" {
-		file = strings.TrimSuffix(file, ".db") + "-" + s.Arg + ".db"
-	}
-	save := hint.Plugin("save", file).Flag("node", s.Node)
-
-	n, salvage := plane.Node(s.Node), plane.Verdict.Salvage
-	fromDisk := n != nil && n.Report != nil && n.Report.Health.Error != ""
-	switch {
-	case salvage == nil && fromDisk:
-		return save.Flag("tail", "include")
-	case salvage == nil, salvage.Running && plane.Node(salvage.From).State != topology.Hanging: // an earlier step stops a hanging etcd
-		return save
-	case !salvage.Majority:
-		save = save.Flag("tail", "include")
-	}
-	return save.When(salvage.Damaged && !salvage.Repair, "allow-partial").Flag("base", salvage.Base)
-}
-
 // askHosts returns the command that repeats the diagnosis with the additional hosts of a step.
-func (o advice) askHosts(plane *topology.ControlPlane, s topology.Step) string {
-	hosts := strings.Fields(s.Arg)
+func (o advice) askHosts(plane *topology.ControlPlane, ask decision.Ask) string {
 	if len(o.SSH) == 0 && !o.Local {
 		var others topology.ControlPlane
 		if plane.Kubernetes == nil || len(plane.External()) == 0 { // otherwise, helper pods reach the control-plane nodes
-			inStep := func(n topology.Node) bool { return slices.Contains(strings.Fields(s.Node), n.Name) }
+			inStep := func(n topology.Node) bool { return slices.Contains(ask.Nodes, n.Name) }
 			others.Nodes = slices.DeleteFunc(slices.Clone(plane.Nodes), inStep)
 		}
-		return o.look(o.overSSH(&others, hosts...))
+		return o.look(o.overSSH(&others, ask.Hosts...))
 	}
-	return o.status(plane, o.Logins(hosts...)...)
+	return o.status(plane, o.Logins(ask.Hosts...)...)
 }
 
 // login returns the command that shows why a node cannot be asked, or "" if only --ssh-sudo is missing.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
@@ -59,8 +60,8 @@ func TestAskNamesEachNodeOnce(t *testing.T) {
 	o.Program = "x"
 	plane := &topology.ControlPlane{Nodes: []topology.Node{{Name: "cp1"}, {Name: "cp2"}}}
 	for _, address := range []string{"10.0.0.2", "cp2"} {
-		step := topology.Step{Do: topology.DoAsk, Node: "cp2", Arg: address}
-		got := advice{ClusterOptions: o}.command(plane, step, "")
+		step := decision.Step{Do: decision.Ask{Nodes: []string{"cp2"}, Hosts: []string{address}}}
+		got := advice{ClusterOptions: o}.CommandsFor(plane, []decision.Step{step})[0]
 		if want := "x status --ssh root@cp1,root@" + address; got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
@@ -112,7 +113,7 @@ func TestAdviceForWaitingEtcd(t *testing.T) {
 	t.Parallel()
 	plane, o := advise(t, topologytest.Situation(t, 3, "cp1 hangs, cp2 cp3 damaged, no API"), topology.Choice{})
 	o.SSHSudo = true
-	got := advice{ClusterOptions: &o.ClusterOptions}.CommandsFor(plane, plane.Verdict.Steps)
+	got := advice{ClusterOptions: &o.ClusterOptions}.CommandsFor(plane, decision.Reader{ByHand: true}.List(plane.Decision().Steps))
 	want := []string{
 		"ssh 10.0.0.1 " + output.Quote("sudo sh -c 'systemctl stop kubelet; grep -lsF -e etcd-01234567 /proc/[0-9]*/cgroup | cut -d/ -f3 | xargs -r kill -9'"),
 		o.Command("save " + snapshotName(plane) + " --tail include"),
@@ -137,7 +138,7 @@ func TestNoShellForActions(t *testing.T) {
 
 		"cp1 hangs, cp2 cp3 off, no API": {"ssh 10.0.0.1 'tail", "# power on", cli.Plugin + " status", "# only if cp2 and cp3 are gone", recoverCommand},
 		"cp1 stopped, cp1 no kubelet, cp2 cp3 off, no API": {
-			"# recover does not do this on cp1, because too few members answer for a quorum", "ssh 10.0.0.1 systemctl start kubelet",
+			"# recover does not start kubelet on cp1, because too few members answer for a quorum",
 			"# power on", cli.Plugin + " status", "# only if cp2 and cp3 are gone", cli.Plugin + " save", cli.Plugin + " plan",
 		},
 	} {

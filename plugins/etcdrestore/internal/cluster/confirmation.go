@@ -13,8 +13,7 @@ type confirmation struct {
 	headline string
 	cluster  string // its context and API server, or its hosts
 	action   string
-	steps    []string // instead of action; each begins a line
-	details  string   // whole lines below the steps
+	steps    string   // whole lines, instead of action
 	restores string   // the objects that come back
 	loss     []string // each begins a line
 	warnings []string // further lines of a warning are commands
@@ -65,8 +64,7 @@ func (c confirmation) paragraphs() []paragraph {
 		{headline.String(), 3 + spare/2},
 		{labeled("Cluster:", c.cluster), 2},
 		{labeled("Action:", c.action), 3},
-		{labeled("Action:", c.steps...), 0},
-		{c.details, 0},
+		{c.steps, 0},
 		{labeled("Restores:", c.restores), 2},
 		{labeled("Data loss:", c.loss...), 4 + spare},
 		{c.warningText(), 5},

@@ -19,12 +19,9 @@ func (r clusterResult) bringBack(p *output.Page) {
 		p.Line("It may still have the upgraded manifests. First restore the manifests for Kubernetes %s from its %s.", r.Downgrade, nodesetup.UpgradeDir)
 	}
 
-	for _, s := range topology.BringBack(r.Excluded...) {
-		if s.Do == topology.DoRejoin {
-			p.Command(r.rejoin(s.Node))
-		} else {
-			p.Command("# " + s.Arg + ":")
-		}
+	for _, name := range r.Excluded {
+		p.Command("# " + topology.IfStarted(name) + ":")
+		p.Command(r.rejoin(name))
 	}
 	r.giveUp(p)
 }

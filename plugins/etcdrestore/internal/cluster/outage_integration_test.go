@@ -15,6 +15,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/need"
+	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
 // TestNewCA replaces the CA and all certificates of real members, which keep running with the old CA.
@@ -58,7 +59,7 @@ func TestAllDataLost(t *testing.T) {
 		if d := c.Nodes[0].Report.Data; !d.InUse || d.Revision == 0 {
 			continue // it has not created its database yet
 		}
-		if v := c.Verdict; v.State != topology.StateDown || v.Salvage != nil || len(v.Steps) != 1 || v.Steps[0].Do != topology.DoPlan {
+		if v := c.Verdict; v.State != topology.StateDown || v.Salvage != nil || !slices.Equal(topologytest.Words(topologytest.List(c.Decision().Steps)), []string{"plan"}) {
 			t.Errorf("%+v", v)
 		}
 		return

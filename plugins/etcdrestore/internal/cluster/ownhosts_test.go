@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/reason"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/save"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/host/symptom"
 	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
@@ -79,12 +81,12 @@ func TestAdviceOnOwnHosts(t *testing.T) {
 					texts = append(texts, f.Message, f.Resolve, f.Command)
 				}
 			}
-			for _, s := range v.Steps {
+			for _, s := range (decision.Reader{ByHand: true}).List(plane.Decision().Steps) {
 				command := advice{ClusterOptions: &o.ClusterOptions}.command(plane, s, "snapshot.db")
 				if command == "" {
-					wrong("no command for the step " + string(s.Do) + " " + s.Arg)
+					wrong(fmt.Sprintf("no command for the step %#v", s))
 				}
-				if s.Node != topologytest.Client {
+				if s.On != topologytest.Client {
 					texts = append(texts, command)
 				}
 			}

@@ -2,219 +2,135 @@ package cluster
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
-	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
-	"github.com/etcd-restore/etcd-restore/pkg/run/nodefix"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
-// act shows the actions that the nodes do not refuse, and carries them out. An action that fails is not an error of recover,
-// because the next diagnosis shows the cause.
-func (r *recovering) act(ctx context.Context, chosen *remedy.Remedy) error {
-	over := r.Waiting("the nodes to check the actions")
-	refused := chosen.Preview(ctx, r.fleet)
-	over()
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-
-	r.report.Refused = append(r.report.Refused, refused...)
-	r.remember(refused)
-	if len(chosen.Actions) == 0 {
-		chosen.Rest = true
-		return nil
-	}
-
-	s := r.newScreen(chosen)
-	r.report.Remedies = append(r.report.Remedies, s)
-	if err := r.confirm(ctx, s, chosen); err != nil {
-		return err
-	}
-
-	r.remember(chosen.Actions)
-	over = r.Waiting("the nodes to carry out the actions")
-	err := chosen.Act(ctx, r.fleet)
-	over()
-	r.forgetRemoved(chosen)
-	if slices.ContainsFunc(chosen.Actions, changesKubeconfigs) {
-		r.RereadKubeconfig()
-	}
-	if err != nil {
-		r.failed = true
-		chosen.Rest = !slices.ContainsFunc(chosen.Actions, func(a *remedy.Action) bool { return a.Result == remedy.Done })
-		return ctx.Err()
-	}
-
-	r.afterwards = append(r.afterwards, chosen.Afterwards...)
-	return nil
-}
-
-func changesKubeconfigs(a *remedy.Action) bool {
-	return a.Decided().Is(decision.RenewCertificates, decision.ChangeAddress)
-}
-
-// remember keeps the next diagnoses from choosing these actions again.
-func (r *recovering) remember(actions []*remedy.Action) {
-	for _, a := range actions {
-		r.tried = append(r.tried, a.Decided())
-	}
-}
-
-// forgetRemoved leaves the machines of removed members out of the next surveys. A node that still has its etcd rejoins instead.
-func (r *recovering) forgetRemoved(chosen *remedy.Remedy) {
-	plane := chosen.Plane
-	for _, a := range chosen.Actions {
-		if a.Kind != decision.Remove || a.Result != remedy.Done {
-			continue
-		}
-
-		n := plane.Node(a.Node)
-		isNode := func(name string) bool { return plane.Node(name) == n || name == n.Member.ID }
-		r.Destroyed = slices.DeleteFunc(slices.Clone(r.Destroyed), isNode)
-		if n.Report != nil && !n.Wiped() && !n.Excluded {
-			continue
-		}
-
-		r.ExcludeNode = slices.DeleteFunc(slices.Clone(r.ExcludeNode), isNode) // only the member list may have had that name
-		switch {
-		case n.Host != "":
-			r.ExcludeNode = append(r.ExcludeNode, n.Host)
-		case plane.KubeName(n) != "":
-			r.ExcludeNode = append(r.ExcludeNode, plane.KubeName(n))
-		default:
-			continue
-		}
-		r.removed = true
-	}
-}
-
-// The times for which recover watches the effect of its actions.
-const (
-	// steadyTime is how long a further remedy has to stay the same, because a program passes through many states when it starts.
-	steadyTime = 10 * time.Second
-	// restTime is how long no program has to be starting. The kubelet and systemd repeat a failed start after 10 s.
-	restTime = 15 * time.Second
-	// uselessTime is how long the same manual steps have to remain, while programs may be starting.
-	uselessTime = time.Minute
-)
-
-// settles returns the function that reports whether the effect of actions is known, given the remedy of each new survey.
-func settles() func(*remedy.Remedy) bool {
-	var last *remedy.Remedy
-	var since, restless time.Time
-	return func(next *remedy.Remedy) bool {
-		if last == nil || !last.Same(next) {
-			since = time.Now()
-		}
-		if restless.Before(since) || !next.Plane.AtRest() {
-			restless = time.Now()
-		}
-		last = next
-
-		switch {
-		case next.Kind == remedy.Nothing:
-			return true
-		case next.Kind == remedy.Wait:
-			return false
-		case next.Kind.Acts():
-			return time.Since(since) >= steadyTime
-		}
-		return next.Plane.NeedsUser() || time.Since(restless) >= restTime || time.Since(since) >= uselessTime
-	}
-}
+// This file describes the actions of a remedy. Its texts follow from their effects.
 
 // setActions describes the actions of a remedy.
 func (s *screen) setActions(chosen *remedy.Remedy) {
 	s.Actions = chosen.Actions
-	s.Risks = chosen.ActionRisks()
 	s.Does = summaryOf(chosen.Actions)
 	s.Takes = downtimeOf(chosen)
+	s.Loses = cmp.Or(output.Joined("; ", lostByActions(chosen)...), s.Loses)
+
+	removed := nodesOf(chosen.Actions, isRemoval)
+	if len(removed) < len(chosen.Actions) {
+		s.Pause = "" // Cluster API only reacts to a change of the members
+	}
+
 	switch {
+	case len(removed) > 0:
+		s.WayBack = "none for a removal: " + notation.List(removed) + " can only join again without the old data"
 	case slices.Contains(s.Risks, remedy.Reconfigure):
 		s.WayBack = "the nodes keep a copy of each file that they change"
-	case slices.ContainsFunc(s.Actions, startsStopped):
+	case slices.ContainsFunc(s.Actions, (*remedy.Action).StartsStopped):
 		s.WayBack = "stop the programs again, if they were stopped on purpose"
 	default:
 		s.WayBack = "not needed, because no file changes"
 	}
+}
 
-	var removed, moved, lost []string
+func isRemoval(a *remedy.Action) bool { return decision.Is[decision.RemoveMember](a.Step()) }
+
+// nodesOf returns the nodes of the actions that match.
+func nodesOf(actions []*remedy.Action, matches func(*remedy.Action) bool) (nodes []string) {
+	for _, a := range actions {
+		if matches(a) {
+			nodes = append(nodes, a.Node)
+		}
+	}
+	return nodes
+}
+
+// lostByActions describes the writes that the cluster does not have after the actions, although a copy has them.
+func lostByActions(chosen *remedy.Remedy) (lost []string) {
 	for _, a := range chosen.Actions {
 		if text := output.Prefixed("on "+a.Node+", ", a.Loses); text != "" && !slices.Contains(lost, text) {
 			lost = append(lost, text)
 		}
-		switch a.Kind {
-		case decision.Remove:
-			removed = append(removed, a.Node)
-		case decision.MoveAside:
-			moved = append(moved, a.Node)
-		}
 	}
-	if len(removed) < len(chosen.Actions) {
-		s.Pause = "" // Cluster API only reacts to a change of the members
+	if e := chosen.Effect; len(lost) == 0 && len(e.SetAside) > 0 {
+		newest := slices.MaxFunc(e.SetAside, func(a, b remedy.SetAside) int { return cmp.Compare(a.Revision, b.Revision) })
+		lost = append(lost, "the later writes in "+newest.Name+behind(e.Serves, newest))
 	}
-	if len(removed) > 0 {
-		s.WayBack = "none for a removal: " + notation.List(removed) + " can only join again without the old data"
-	}
-	if slices.Contains(s.Risks, remedy.Divergent) {
+
+	if moved := nodesOf(chosen.Actions, chosen.Discards); len(moved) > 0 {
 		lost = append(lost, "the writes that exist only on "+notation.List(moved)+" remain only in the moved directory")
 	}
-	s.Loses = cmp.Or(output.Joined("; ", lost...), lossWithoutRepair(chosen.Plane))
+	return lost
 }
 
-// lossWithoutRepair returns the data loss of a remedy that neither repairs data nor sets any aside.
-func lossWithoutRepair(plane *topology.ControlPlane) string {
-	if damage := plane.DataAtRisk(); damage != "" {
-		return "not known yet: " + damage + ". This step does not repair that"
+// behind returns a clause that compares the data which serves with newer data. It returns "" if the former is not known.
+func behind(serves *remedy.Copy, newer remedy.SetAside) string {
+	if serves == nil {
+		return ""
 	}
-	return "none"
+	return fmt.Sprintf(", because the data of %s is %s behind it", serves.Name, output.Count(int(newer.Revision-serves.Revision), "revision"))
 }
 
 // downtimeOf says what does not work during the actions, although it works now.
 func downtimeOf(chosen *remedy.Remedy) string {
-	text := "none"
-	for _, a := range chosen.Actions {
-		switch {
-		case chosen.PausesCluster(a.Decided()):
-			return "etcd has no quorum until its member on " + a.Node + " has restarted"
-		case a.Kind == decision.StopEtcd:
-			return "etcd on " + a.Node + " stays stopped"
-		case slices.Contains(a.Risks, nodefix.Restart) && !startsStopped(a):
-			text = "each program that runs pauses while it restarts"
-		}
+	stopped := nodesOf(chosen.Actions, func(a *remedy.Action) bool { return decision.Is[decision.StopEtcd](a.Step()) })
+	unknown := slices.ContainsFunc(chosen.Actions, func(a *remedy.Action) bool { return !a.IsKnown() })
+	switch paused := pausedBy(chosen.Actions); {
+	case chosen.WithoutQuorum() != "":
+		return "etcd has no quorum until its member on " + chosen.WithoutQuorum() + " has restarted"
+	case len(stopped) > 0:
+		return "etcd on " + notation.List(stopped) + " stays stopped"
+	case unknown:
+		return "not known"
+	case paused != "":
+		return "a pause of " + paused
 	}
-	return text
+	return "none"
 }
 
-// startsStopped reports whether an action starts a program that an administrator may have stopped.
-func startsStopped(a *remedy.Action) bool {
-	return a.IsStopped() || a.Decided().Is(decision.StartKubelet, decision.StartEtcd, decision.StartUnit, decision.RestoreManifest)
+// pausedBy names the running programs that actions interrupt, with their nodes. It returns "" if there are none.
+func pausedBy(actions []*remedy.Action) string {
+	programs := map[string][]string{}
+	for _, a := range actions {
+		programs[a.Node] = append(programs[a.Node], a.Interrupts()...)
+	}
+
+	nodes := map[string][]string{}
+	for _, node := range slices.Sorted(maps.Keys(programs)) {
+		if list := notation.List(slices.Compact(slices.Sorted(slices.Values(programs[node])))); list != "" {
+			nodes[list] = append(nodes[list], node)
+		}
+	}
+
+	var texts []string
+	for _, list := range slices.Sorted(maps.Keys(nodes)) {
+		texts = append(texts, list+" on "+notation.List(nodes[list]))
+	}
+	return output.Joined("; ", texts...)
 }
 
 // actionRisks is like describeRisks, but only says what applies to the actions.
 func (s *screen) actionRisks() (lines []string) {
-	isRemoval := func(a *remedy.Action) bool { return a.Kind == decision.Remove }
+
 	for _, risk := range s.Risks {
 		text := riskTexts[risk]
 		switch {
-		case risk == remedy.Restart && !slices.ContainsFunc(s.Actions, startsStopped):
+		case risk == remedy.Restart && !slices.ContainsFunc(s.Actions, (*remedy.Action).StartsStopped):
 			text = "a program is stopped or restarted"
 		case risk == remedy.Reconfigure && slices.ContainsFunc(s.Actions, isRemoval):
 			text = "a member is removed permanently"
 		case risk == remedy.Reconfigure:
 			text = "files or settings change"
 		case risk == remedy.Loss:
-			text = "etcd starts with older data than the node has"
+			text = "etcd starts with older data than another copy has"
 		}
 		lines = append(lines, s.riskLine(text, risk))
 	}
@@ -252,18 +168,18 @@ func describeAction(a *remedy.Action) string {
 
 // actionWords returns the screen for actions. Nothing is shortened, because the user consents to each of them.
 func (s *screen) actionWords(c confirmation) string {
-	var details output.Page
-	c.action = ""
+	var steps output.Page
+	label := "Action:"
 	for _, a := range s.Actions {
-		c.steps = append(c.steps, describeAction(a))
-		if len(a.Lines) > 0 {
-			details.Line("%s:", a.Text())
-		}
+		steps.Fact(label, "%s", describeAction(a))
+		label = ""
 		for _, line := range a.Lines {
-			details.Command(line)
+			steps.Command(line)
 		}
 	}
-	c.details = details.String()
+
+	c.action = ""
+	c.steps = steps.String()
 	c.risks = s.actionRisks()
 	return c.joined()
 }
@@ -297,23 +213,23 @@ func (r recoveryReport) printActions(p *output.Page) {
 		p.Fact("Failed:", "%s: %s", a.Text(), a.Error)
 		p.Hint(a.Hint)
 	}
-	if r.Outcome == outcomeRecovered {
+	if r.Outcome == remedy.Recovered {
 		return
 	}
 	for _, a := range r.Refused {
-		p.Fact("Not done:", "%s: %s", output.Joined(": ", a.Node, output.Joined(" ", string(a.Kind), a.Arg)), a.Error)
+		p.Fact("Not done:", "%s: %s", output.Joined(": ", a.Node, output.Joined(" ", a.Name, a.Arg)), a.Error)
 		p.Hint(cmp.Or(a.Hint, "remove that cause, or make the change yourself"))
 	}
 }
 
-// finishActions completes the report after actions, and returns the error of recover, which has otherwise ended with err.
-func (r *recovering) finishActions(err error) error {
-	if r.report.Outcome == outcomeRecovered {
+// describeActions completes the report after actions, and returns the error of recover, which has otherwise ended with err.
+func (r *recovering) describeActions(result *remedy.Report, err error) error {
+	if r.report.Outcome == remedy.Recovered {
 		steps := []string{}
-		for _, text := range slices.Compact(r.afterwards) {
+		for _, text := range result.Afterwards {
 			steps = append(steps, "# "+text)
 		}
-		if r.removed {
+		if result.Removed {
 			steps = append(steps, "# to delete the Node of a removed member, or to add a machine again, see:", hint.Plugin("status").For(r))
 		}
 		r.report.Next = append(steps, r.report.Next...)
@@ -322,9 +238,8 @@ func (r *recovering) finishActions(err error) error {
 	if r.report.Outcome != "" || len(r.report.actions(remedy.Done, remedy.Failed)) == 0 {
 		return err
 	}
-	r.report.Outcome = outcomeManual
-	r.report.State = r.latest.Verdict.State
-	r.report.Message = r.latest.Verdict.Message
+	r.report.Outcome = remedy.NeedsPerson
+
 	if checks := r.report.Check; checks != nil && checks.Err() != nil {
 		r.report.describeOpenChecks(checks.Err())
 	}

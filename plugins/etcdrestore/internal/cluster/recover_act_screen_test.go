@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/host/symptom"
 	"github.com/etcd-restore/etcd-restore/pkg/run/nodefix"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
@@ -16,14 +17,17 @@ func TestActionScreen(t *testing.T) {
 	t.Parallel()
 	for situation, want := range map[string][]string{
 		"cp3 stopped, cp3 no kubelet": {"DEGRADED: On cp3, the kubelet is not running", "Downtime: none", "a program may have been stopped on purpose"},
-		"cp1 unready":                 {"DEGRADED: On cp1", "Downtime: each program", "a program is stopped or restarted"},
+		"cp1 unready":                 {"DEGRADED: On cp1", "Downtime: a pause of the kubelet on cp1", "a program is stopped or restarted"},
 		"cp1 forced, cp3 empty":       {"DEGRADED: ", "Downtime: etcd has no quorum until its member on cp1"},
 	} {
 		plane, err := topology.New(topologytest.Situation(t, 3, situation), topology.Choice{})
 		kit.Must(t, err)
 		chosen := remedy.Choose(plane, false)
 		for _, a := range chosen.Actions {
-			a.Preview = nodefix.Preview{Does: "act", Lines: []string{"a detail"}, Risks: []nodefix.Risk{nodefix.Restart}}
+			a.Preview = nodefix.Preview{Does: "act", Lines: []string{"a detail"}, Effect: touching("stopped")}
+			if plane.Node(a.Node).Report.Kubelet.Running {
+				a.Effect = touching("running")
+			}
 		}
 
 		text := oneLine(newRecovering(t, "").newScreen(chosen).Words())
@@ -50,14 +54,16 @@ func TestActionScreenShowsLoss(t *testing.T) {
 		{"cp1 expired, cp1 damaged, no API", "", "damaged", []remedy.Risk{remedy.Restart}},
 		{"cp1 stopped, no API", "the writes in /old", "/old", []remedy.Risk{remedy.Restart, remedy.Loss}},
 	} {
-		plane, err := topology.New(topologytest.Situation(t, 1, tc.situation), topology.Choice{})
+		in := topologytest.Situation(t, 1, tc.situation)
+		in.Answers[0].Report.Repairs = symptom.Repairs{Signable: []string{"etcd-server"}, Due: []string{"etcd-server"}, ClockSynchronized: true}
+		plane, err := topology.New(in, topology.Choice{})
 		kit.Must(t, err)
-		preview := nodefix.Preview{Does: "act", Loses: tc.loses}
-		for _, risk := range tc.risks {
-			preview.Risks = append(preview.Risks, nodefix.Risk(risk))
+		chosen := remedy.Choose(plane, false)
+		for _, a := range chosen.Actions {
+			a.Preview = nodefix.Preview{Does: "act", Effect: touching("stopped")}
+			a.Loses = tc.loses
 		}
 
-		chosen := &remedy.Remedy{Kind: remedy.Act, Plane: plane, Actions: []*remedy.Action{{Node: "cp1", Preview: preview}}}
 		s := newRecovering(t, "").newScreen(chosen)
 		if !strings.Contains(s.Loses, tc.want) || !slices.Equal(s.Risks, tc.risks) {
 			t.Errorf("%s: the loss is %q, with the risks %v", tc.situation, s.Loses, s.Risks)

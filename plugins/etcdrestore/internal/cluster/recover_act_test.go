@@ -14,7 +14,6 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/run/nodefix"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
-	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
@@ -35,13 +34,12 @@ func TestActionsEnd(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var started []string
-			fix := func(request nodeapi.FixRequest) (answer nodeapi.FixAnswer, err error) {
-				node := request.Tasks[0].Node
+			fix := func(node string, request nodeapi.FixRequest) (answer nodeapi.FixAnswer, err error) {
 				switch {
 				case !request.Apply && node == c.refuses:
 					answer.Previews = []nodefix.Preview{{Error: "masked"}}
 				case !request.Apply:
-					answer.Previews = []nodefix.Preview{{Does: "start it", Risks: []nodefix.Risk{nodefix.Restart}}}
+					answer.Previews = []nodefix.Preview{{Does: "start it", Effect: touching("stopped")}}
 				default:
 					if started = append(started, node); node == c.fails {
 						err = errors.New("broken")
@@ -60,7 +58,7 @@ func TestActionsEnd(t *testing.T) {
 					if err := json.Unmarshal([]byte(args[len(args)-1]), &request); err != nil {
 						return nil, err
 					}
-					return fix(request)
+					return fix(a.Report.Hostname, request)
 				}})
 			}
 
@@ -68,7 +66,7 @@ func TestActionsEnd(t *testing.T) {
 			r.Yes, r.Accept = true, c.accept
 			r.fleet = cli.Fleet(&r.ClusterOptions, nodes)
 			synctest.Test(t, func(t *testing.T) {
-				if err := r.finishActions(r.applyAll(t.Context())); !errors.Is(err, c.want) {
+				if err := r.run(t.Context()); !errors.Is(err, c.want) {
 					t.Errorf("got %v, want %v", err, c.want)
 				}
 			})
@@ -83,30 +81,7 @@ func TestActionsEnd(t *testing.T) {
 	}
 }
 
-// TestGiveUpWithoutTerminal checks which nodes recover leaves out of a restore by itself, and that this needs a risk.
-func TestGiveUpWithoutTerminal(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct{ situation, destroyed, want string }{
-		{"cp1 leaderless, cp2 empty, cp3 reset, no API", "", "cp3"},
-		{"cp1 leaderless, cp2 cp3 reset, no API", "", ""}, // they could be a quorum of the old cluster
-		{"cp1 leaderless, cp2 cp3 reset, no API", "cp2", ""},
-		{"cp1 leaderless, cp2 cp3 reset, no API", "cp2,cp3", "cp2,cp3"},
-	} {
-		r := newRecovering(t, "")
-		r.Destroyed = splitNames(c.destroyed)
-		r.fleet = fleetIn(t, r, c.situation)
-		last, err := r.await(t.Context(), fleet.SurveyRequest{}, 0, func(*remedy.Remedy) bool { return true })
-		kit.Must(t, err)
-
-		gaveUp, err := r.giveUp(t.Context(), last)
-		kit.Must(t, err)
-		if got := strings.Join(r.ExcludeNode, ","); got != c.want || gaveUp != (got != "") {
-			t.Errorf("%+v: it leaves out %q, for %s", c, got, last.Plane.Verdict.Message)
-		}
-
-		risks := r.newScreen(&remedy.Remedy{Kind: remedy.Restore, Plane: last.Plane}).Risks
-		if slices.Contains(risks, remedy.Reconfigure) != gaveUp {
-			t.Errorf("%+v: the risks are %v", c, risks)
-		}
-	}
+// touching returns the effect of an action on a kubelet in a state.
+func touching(state string) nodefix.Effect {
+	return nodefix.Effect{Programs: []nodefix.Program{{Name: "the kubelet", State: state}}}
 }

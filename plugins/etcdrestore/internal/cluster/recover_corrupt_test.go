@@ -88,8 +88,9 @@ func TestCorruptBackup(t *testing.T) {
 		if stored := clusterrestore.NewSource(snapshot.Input{Path: corrupt}, plan); !stored.Input.AllowCorrupt {
 			t.Error("the plan does not record the consent")
 		}
-		s := &screen{Source: &remedy.Source{Backup: true}}
-		s.setPlan(clusterPlanReport{plan: plan}, p.Survey(t), cli.NewOptions().Hints())
+		chosen := &remedy.Remedy{Plane: p.Survey(t), Source: &remedy.Source{Backup: true}}
+		s := &screen{Source: chosen.Source}
+		s.setPlan(clusterPlanReport{plan: plan}, chosen, cli.NewOptions().Hints())
 		if !slices.Contains(s.Risks, remedy.Corrupt) {
 			t.Errorf("recover has the risks %v", s.Risks)
 		}

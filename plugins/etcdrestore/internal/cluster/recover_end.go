@@ -11,86 +11,102 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/archivers"
-	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
-// end reports a control plane for which this command has nothing more to do.
-func (r *recovering) end(ctx context.Context, last *remedy.Remedy) error {
-	plane := last.Plane
-	r.report.State = plane.Verdict.State
-	r.report.Message = plane.Verdict.Message
+// This file turns the result of remedy.Recover into the report.
 
-	switch {
-	case last.EmptyAndAlone():
-		return remedy.NoSource(r.fleet, plane)
-	case last.Kind != remedy.Nothing:
-		r.report.introduced = r.introduced == plane
-		r.report.Problems = plane.Findings
-		r.report.unquoted = plane.Unquoted()
-		r.report.Failures = results.Failures(plane.Nodes)
-		r.report.Stake = stakeOf(plane)
-		r.report.Runbook = plane.Runbook()
-		return mentionQuota(r.handOver(r.manualSteps(plane)...), plane)
-	case len(r.report.Remedies) > 0:
-		return r.verifyRepair(ctx, plane)
+// describe completes the report, and returns the error of the command. err is that of remedy.Recover.
+func (r *recovering) describe(ctx context.Context, result *remedy.Report, err error) error {
+	r.ExcludeNode = result.Choice.Exclude
+	r.Destroyed = result.Choice.Destroyed
+	r.report.Outcome = result.Outcome
+	r.report.Check = result.Check
+	r.report.Refused = result.Refused
+	for _, chosen := range result.Remedies {
+		r.report.Remedies = append(r.report.Remedies, r.screenOf(chosen))
 	}
-	return r.verifyHealthy(ctx, plane)
-}
-
-func (r *recovering) verifyRepair(ctx context.Context, plane *topology.ControlPlane) (err error) {
-	r.report.Check, err = prove(ctx, &r.ClusterOptions, r.fleet, "", withHosts(plane, r.ExcludeNode), r.begun)
-	if err != nil {
-		return output.WithHint(fmt.Errorf("the fix was applied, but is not verified: %w", err), "check again: %s", r.checkCommand())
-	}
-	r.report.Outcome = outcomeRecovered
-	r.addAdvice(ctx, plane)
-	return nil
-}
-
-// verifyHealthy checks a control plane that needs no remedy. The command check sees more than a survey, such as the
-// controllers, and the data of large members. If a check does not pass, it returns the error of check.
-func (r *recovering) verifyHealthy(ctx context.Context, plane *topology.ControlPlane) (err error) {
-	defer r.Waiting("the nodes to answer, and the members to compare their data")()
-	rounds := r.fleet.Rounds("")
-	rounds.TryPod = true
-	scope := proof.Scope{Excluded: withHosts(plane, r.ExcludeNode), Hints: r.Hints()}
-	check := func(ctx context.Context) (*proof.Report, error) { return rounds.Check(ctx, scope) }
-	r.report.Check, err = r.awaitLeases(ctx, plane, check)
-	if err != nil {
+	if result.Last == nil {
 		return err
 	}
 
-	if stalled := remedy.Stalled(plane); r.report.Check.Err() != nil && len(stalled) > 0 {
-		name := stalled[0].Node
-		r.report.State = topology.StateDegraded
-		r.report.Message = "etcd on " + name + " does not follow its leader, and the checks fail."
-		return r.handOver("# restart etcd on "+name+", or let it rejoin if a restart has not helped, then:", r.again(nil, nil).For(r))
-	}
-
-	if err := r.report.Check.Err(); err != nil {
-		return r.reportOpenChecks(ctx, plane, err)
-	}
-
-	r.report.Outcome = outcomeNothing
-	if n := plane.Nodes[0]; n.Report != nil && n.Report.Restored != nil { // the nodes finish an interrupted restore by themselves
-		r.report.Message += " The last restore, " + n.Report.Restored.Decision + ", is complete."
-	}
-	r.addAdvice(ctx, plane)
-	return nil
+	plane := result.Last.Plane
+	r.report.State = plane.Verdict.State
+	r.report.Message = plane.Verdict.Message
+	r.protect(result)
+	return r.describeActions(result, r.describeOutcome(ctx, result, err))
 }
 
-// reportOpenChecks reports a control plane whose etcd needs no remedy, and whose checks have ended with err. It returns err.
-func (r *recovering) reportOpenChecks(ctx context.Context, plane *topology.ControlPlane, err error) error {
-	r.report.Outcome = outcomeManual
-	r.report.describeOpenChecks(err)
-	r.report.Next = append(r.report.Next, r.checkCommand())
-	r.addAdvice(ctx, plane)
+// describeOutcome adds the problems and the next steps.
+func (r *recovering) describeOutcome(ctx context.Context, result *remedy.Report, err error) error {
+	switch plane := result.Last.Plane; {
+	case errors.Is(err, remedy.ErrNeverWritten):
+		return remedy.NoSource(r.fleet, plane)
+	case errors.Is(err, remedy.ErrStillFull):
+		return r.describeStillFull(plane)
+	case result.Restored:
+		r.describeRestore(result)
+	case result.HandedOver:
+		return r.describeManual(plane, result.Tried)
+	case result.Stalled != "":
+		r.report.State = topology.StateDegraded
+		r.report.Message = "etcd on " + result.Stalled + " does not follow its leader, and the checks fail."
+		return r.handOver("# restart etcd on "+result.Stalled+", or let it rejoin if a restart has not helped, then:", r.again(nil, nil).For(r))
+	case result.Outcome == remedy.NeedsPerson:
+		r.report.describeOpenChecks(err)
+		r.report.Next = append(r.report.Next, r.checkCommand(r.ExcludeNode))
+		r.addAdvice(ctx, plane)
+	case result.Outcome == remedy.NothingToDo:
+		if n := plane.Nodes[0]; n.Report != nil && n.Report.Restored != nil { // the nodes finish an interrupted restore by themselves
+			r.report.Message += " The last restore, " + n.Report.Restored.Decision + ", is complete."
+		}
+		r.addAdvice(ctx, plane)
+	case result.Outcome == remedy.Recovered:
+		r.addAdvice(ctx, plane)
+	}
 	return err
+}
+
+// protect tells the user how to protect a damaged database, if the restore that needs it has not begun.
+func (r *recovering) protect(result *remedy.Report) {
+	for _, chosen := range result.Remedies {
+		if len(chosen.Protect) == 0 || len(r.screenOf(chosen).Runs) > 0 {
+			continue
+		}
+
+		r.Say("Each start of etcd can overwrite data that a repair needs. If you stop here, run:")
+		for _, command := range (advice{ClusterOptions: &r.ClusterOptions}).CommandsFor(chosen.Plane, decision.Reader{}.List(chosen.Protect)) {
+			fmt.Fprintln(r.Streams.ErrOut, "  "+output.Clean(command))
+		}
+	}
+}
+
+// describeManual reports a control plane for which only a person can do more.
+func (r *recovering) describeManual(plane *topology.ControlPlane, tried []decision.Step) error {
+	r.report.introduced = r.introduced == plane
+	r.report.Problems = plane.Findings
+	r.report.unquoted = plane.Unquoted()
+	r.report.Failures = results.Failures(plane.Nodes)
+	r.report.Stake = stakeOf(plane)
+	r.report.Runbook = plane.Runbook()
+	return mentionQuota(r.handOver(r.manualSteps(plane, tried...)...), plane)
+}
+
+// describeStillFull reports a compaction that has not freed enough space.
+func (r *recovering) describeStillFull(plane *topology.ControlPlane) error {
+	r.report.Message = "The history is compacted, but " + remedy.ErrStillFull.Error() + "."
+	r.report.Runbook = plane.Runbook()
+	return r.handOver(
+		"# see which keys use the space:",
+		hint.Plugin("ls", r.report.Remedies[len(r.report.Remedies)-1].Snapshot).For(r),
+		"# delete some with etcdctl, or raise --quota-backend-bytes on each member, then:",
+		r.again(nil, nil).For(r),
+	)
 }
 
 // describeOpenChecks sets the state and the message for checks that have ended with err, although etcd is healthy.
@@ -165,44 +181,32 @@ func (r *recovering) newerBackupSteps(plane *topology.ControlPlane) []string {
 	}
 }
 
-// reviewRestore adds the problems that remain after a complete restore, which its checks do not cover.
-func (r *recovering) reviewRestore(ctx context.Context) {
-	wasLarge := slices.ContainsFunc(r.latest.Nodes, func(n topology.Node) bool { return n.Report != nil && n.Report.Data.QuotaUse > 0.5 })
-	needsNewPods := r.fleet.Set != nil // the survey of a StatefulSet is only worth them for a database that may be full
-	worthSurveying := !needsNewPods || wasLarge
-	if r.report.Outcome != outcomeRecovered || !worthSurveying {
+// describeRestore reports a complete restore, and the problems that remain after it.
+func (r *recovering) describeRestore(result *remedy.Report) {
+	r.report.Next = r.report.Restore.afterwards()
+	if result.Outcome == remedy.Recovered {
+		r.report.State = ""
+		r.report.Message = ""
+	}
+	if result.Review == nil {
 		return
 	}
 
-	r.ExcludeNode = slices.DeleteFunc(slices.Clone(r.ExcludeNode), r.wasOnlyAdded)
-	next, err := r.await(ctx, fleet.SurveyRequest{}, 0, func(*remedy.Remedy) bool { return true })
-	if err != nil {
-		r.Say("warning: it is not known whether the restored cluster has other problems: %v", err)
+	again := hint.Plugin("recover").List("exclude-node", r.ExcludeNode).For(r)
+	if result.Review.Kind == remedy.Compact {
+		r.report.Warning = fullDatabase(result.Review.Plane)
+		r.report.Next = append([]string{"# to compact and defragment the database:", again}, r.report.Next...)
 		return
 	}
 
-	if next.Kind != remedy.Compact {
-		r.report.Problems = remainingProblems(next.Plane)
-		if next.Kind != remedy.Nothing && len(r.report.Problems) > 0 {
-			fix := []string{"# to fix the remaining problems:", hint.Plugin("recover").List("exclude-node", r.ExcludeNode).For(r)}
-			r.report.Next = append(fix, r.report.Next...)
-		}
-		return
+	r.report.Problems = remainingProblems(result.Review.Plane)
+	if result.Review.Kind != remedy.Nothing && len(r.report.Problems) > 0 {
+		r.report.Next = append([]string{"# to fix the remaining problems:", again}, r.report.Next...)
 	}
-
-	r.report.Warning = fullDatabase(next.Plane)
-	compact := []string{"# to compact and defragment the database:", hint.Plugin("recover").List("exclude-node", r.ExcludeNode).For(r)}
-	r.report.Next = append(compact, r.report.Next...)
 }
 
-// wasOnlyAdded reports whether a node was a member without a name and without a host. No survey knows it after a restore.
-func (r *recovering) wasOnlyAdded(name string) bool {
-	n := r.latest.Node(name)
-	return n != nil && n.Host == "" && n.Member != nil && n.Member.Name == ""
-}
-
-func (r *recovering) checkCommand() string {
-	return hint.Plugin("check").List("exclude-node", r.ExcludeNode).For(r)
+func (r *recovering) checkCommand(exclude []string) string {
+	return hint.Plugin("check").List("exclude-node", exclude).For(r)
 }
 
 // kubeconfigTime is how long the report waits for an API server that is known to be ready.

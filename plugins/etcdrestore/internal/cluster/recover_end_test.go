@@ -3,16 +3,13 @@ package cluster
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
-	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
 	"github.com/etcd-restore/etcd-restore/pkg/storage/schema"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
@@ -25,7 +22,7 @@ import (
 func newRecovering(t *testing.T, backup string) *recovering {
 	t.Helper()
 	s, _ := saver(t, "")
-	return &recovering{RecoverOptions: &RecoverOptions{ClusterOptions: s.ClusterOptions, Backup: backup}, fleet: fleettest.New()}
+	return (&RecoverOptions{ClusterOptions: s.ClusterOptions, Backup: backup}).newRecovering(fleettest.New())
 }
 
 // planeIn returns the diagnosis of three nodes in a situation.
@@ -36,19 +33,21 @@ func planeIn(t *testing.T, situation string) *topology.ControlPlane {
 	return plane
 }
 
-// fleetIn returns three nodes that report a situation, and fail all other requests.
-func fleetIn(t *testing.T, r *recovering, situation string) *fleet.Fleet {
+// surveyed is a cluster whose surveys have one result.
+type surveyed struct {
+	remedy.Cluster
+	plane *topology.ControlPlane
+}
+
+func (s surveyed) Survey(context.Context, fleet.SurveyRequest) (*topology.ControlPlane, error) {
+	return s.plane, nil
+}
+
+// runOn is like run, with a given diagnosis.
+func (r *recovering) runOn(t *testing.T, plane *topology.ControlPlane) error {
 	t.Helper()
-	nodes := &fleet.Nodes{}
-	for i, a := range topologytest.Situation(t, 3, "all well").Answers {
-		nodes.All = append(nodes.All, &fleettest.Node{Host: a.Host, Answer: func(args []string) (any, error) {
-			if !slices.Contains(args, "status") {
-				return nil, errors.New("only the status is known")
-			}
-			return nodeapi.Status{Report: *topologytest.Situation(t, 3, situation).Answers[i].Report}, nil
-		}})
-	}
-	return cli.Fleet(&r.ClusterOptions, nodes)
+	result, err := remedy.Recover(t.Context(), surveyed{r, plane}, r, r.request())
+	return r.describe(t.Context(), result, err)
 }
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
@@ -64,10 +63,10 @@ func TestAdviceAtTheEnd(t *testing.T) {
 	} {
 		r := newRecovering(t, "a.db")
 		r.fleet = checkedFleet(r, func(*proof.Facts) {})
-		kit.Must(t, r.end(t.Context(), remedy.Choose(planeIn(t, situation), true)))
+		kit.Must(t, r.runOn(t, planeIn(t, situation)))
 
 		r.report.Remedies = []*screen{{Does: "rejoin cp3"}}
-		for _, r.report.Outcome = range []string{outcomeNothing, outcomeRecovered} {
+		for _, r.report.Outcome = range []remedy.Outcome{remedy.NothingToDo, remedy.Recovered} {
 			if text := r.report.Words(); !strings.Contains(oneLine(text), want) {
 				t.Errorf("%s: no %q in:\n%s", situation, want, text)
 			}
@@ -101,8 +100,8 @@ func TestOpenChecksAtTheEnd(t *testing.T) {
 	} {
 		r := newRecovering(t, "")
 		r.fleet = checkedFleet(r, tc.change)
-		err := r.end(t.Context(), remedy.Choose(planeIn(t, "all well"), false))
-		if !errors.Is(err, tc.want) || r.report.State != state || r.report.Outcome != outcomeManual {
+		err := r.runOn(t, planeIn(t, "all well"))
+		if !errors.Is(err, tc.want) || r.report.State != state || r.report.Outcome != remedy.NeedsPerson {
 			t.Errorf("%s: %v, outcome %s\n%s", state, err, r.report.Outcome, r.report.Words())
 		}
 	}
@@ -112,59 +111,14 @@ func TestProblemsAfterRestore(t *testing.T) {
 	t.Parallel()
 	for situation, problem := range map[string]bool{"all well": false, "cp2 disk full": true} {
 		r := newRecovering(t, "")
-		r.fleet = fleetIn(t, r, situation)
-		r.latest = planeIn(t, "cp1 cp2 cp3 empty")
-		r.report = recoveryReport{Outcome: outcomeRecovered, Remedies: []*screen{{Does: "restore"}}, Check: &proof.Report{}}
-		r.reviewRestore(t.Context())
+
+		r.report = recoveryReport{Outcome: remedy.Recovered, Remedies: []*screen{{Does: "restore"}}, Check: &proof.Report{}, Restore: &clusterResult{}}
+		r.describeRestore(&remedy.Report{Outcome: remedy.Recovered, Review: remedy.Choose(planeIn(t, situation), false)})
 
 		text := r.report.Words()
 		if strings.Contains(text, "cp2: ") != problem || strings.Contains(text, "etcd-restore recover") != problem {
 			t.Errorf("%s:\n%s", situation, text)
 		}
-	}
-}
-
-// After a fix, recover waits for a node that is starting, but not for a problem that only the user can fix.
-func TestWaitAfterFix(t *testing.T) {
-	t.Parallel()
-	for situation, want := range map[string]bool{"cp3 disk full": true, "cp3 unready": false} {
-		if got := endsWaiting(remedy.Choose(planeIn(t, situation), false), true, 1); got != want {
-			t.Errorf("%s: got %t, want %t", situation, got, want)
-		}
-	}
-}
-
-func TestAwaitLeases(t *testing.T) {
-	t.Parallel()
-	for name, tc := range map[string]struct {
-		age, passesAfter, want time.Duration
-		check                  string
-	}{
-		"controllers":   {10 * time.Second, 30 * time.Second, 30 * time.Second, "Controllers"},
-		"kubelets":      {10 * time.Second, 30 * time.Second, 30 * time.Second, "Nodes"},
-		"never renewed": {10 * time.Second, time.Hour, leaseTime - 10*time.Second, "Nodes"},
-		"old start":     {leaseTime, 30 * time.Second, 0, "Nodes"},
-		"other check":   {10 * time.Second, 30 * time.Second, 0, "Members"},
-	} {
-		r := newRecovering(t, "")
-		plane := planeIn(t, "all well")
-		plane.Nodes[1].Report.Manifests.Components[1].Container.Started = new(topologytest.Noon.Add(-tc.age))
-
-		synctest.Test(t, func(t *testing.T) {
-			begun := time.Now()
-			_, err := r.awaitLeases(t.Context(), plane, func(context.Context) (*proof.Report, error) {
-				result := proof.Result{Check: tc.check, State: proof.Failed}
-				if time.Since(begun) >= tc.passesAfter {
-					result.State = proof.OK
-				}
-				return &proof.Report{Results: []proof.Result{result}}, nil
-			})
-			kit.Must(t, err)
-
-			if got := time.Since(begun); got != tc.want {
-				t.Errorf("%s: it has waited for %s, want %s", name, got, tc.want)
-			}
-		})
 	}
 }
 

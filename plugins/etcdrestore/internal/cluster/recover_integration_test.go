@@ -55,7 +55,7 @@ func TestBestSource(t *testing.T) {
 		from, err := s.Best(t.Context())
 		got := fmt.Sprint(err)
 		if err == nil {
-			got = names.Replace(fmt.Sprint(from.Name, "+", from.Base, s.RisksOf(from)))
+			got = names.Replace(fmt.Sprint(from.Name, "+", from.Base, s.Consents()))
 		}
 		if !strings.Contains(got, want) {
 			t.Errorf("argument %q, archive %q: got %s, want %s; %q", names.Replace(argument), names.Replace(archive), got, want, s.Passed)

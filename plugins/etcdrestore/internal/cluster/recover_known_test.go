@@ -75,7 +75,7 @@ func searchWith(t *testing.T, p *fleettest.Plane, keyFile, argument string) (sou
 
 	from, err := s.Best(t.Context())
 	if err == nil {
-		source = fmt.Sprint(o.Archives.Name(from.Name), s.RisksOf(from))
+		source = fmt.Sprint(o.Archives.Name(from.Name), s.Consents())
 	}
 	return source, strings.Join(strings.Fields(printed.String()), " "), err
 }

@@ -4,15 +4,15 @@ import (
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
 // handOver ends the command with steps for the user.
 func (r *recovering) handOver(steps ...string) error {
-	r.report.Outcome = outcomeManual
+	r.report.Outcome = remedy.NeedsPerson
 	r.report.Next = steps
 	r.report.hints = r.Hints()
 	return output.WithHint(remedy.ErrManual, "follow the printed steps, and then run recover again")
@@ -21,30 +21,27 @@ func (r *recovering) handOver(steps ...string) error {
 // mentionQuota replaces the hint of handOver if the steps lead to a restore that etcd's quota would refuse.
 func mentionQuota(err error, plane *topology.ControlPlane) error {
 	s := plane.Verdict.Salvage
-	if s == nil || remedy.RestoreWithout(plane) == nil || plane.Node(s.From).Report.Data.QuotaUse < 1 {
+	if _, advised := remedy.RestoreWithout(plane); s == nil || !advised || plane.Node(s.From).Report.Data.QuotaUse < 1 {
 		return err
 	}
 	return output.WithHint(remedy.ErrManual, "raise --quota-backend-bytes on each member before a restore, because the database is full; then follow the printed steps")
 }
 
 // manualSteps returns the advice of status. Where that asks the nodes again or leaves some out, it has this command instead.
-func (r *recovering) manualSteps(plane *topology.ControlPlane) []string {
+func (r *recovering) manualSteps(plane *topology.ControlPlane, tried ...decision.Step) []string {
 	steps := deniedSteps(r.fleet.Why, r.Hints())
 	advisor := r.advisor()
 	if r.fleet.Set != nil {
 		return append(steps, advisor.Commands(plane)...)
 	}
 
-	tried := slices.Concat(r.report.Refused, r.report.actions(remedy.Done, remedy.Failed))
-	if without := remedy.RestoreWithout(plane); without != nil {
-		return slices.Concat(steps, advisor.beforeRestore(plane, without, tried...), []string{r.again(without.Exclude, without.Destroyed).For(r)})
-	}
-	return slices.Concat(steps, advisor.CommandsFor(plane, remedy.WithoutRejoins(plane, tried...)), r.giveUpSteps(plane), advisor.restoreAllSteps(plane, r.Backup))
+	remaining := decision.Reader{AfterRecover: true, Tried: tried}.List(plane.Decision().Steps)
+	return slices.Concat(steps, advisor.CommandsFor(plane, remaining), r.giveUpSteps(plane), advisor.restoreAllSteps(plane, r.Backup))
 }
 
 // advisor writes commands that repeat recover instead of status.
 func (r *recovering) advisor() advice {
-	return advice{ClusterOptions: &r.ClusterOptions, again: new(r.again(nil, nil))}
+	return advice{ClusterOptions: &r.ClusterOptions, again: r.again}
 }
 
 // giveUpSteps returns the command without the hosts that do not answer, and that neither etcd nor Kubernetes lists.
@@ -58,22 +55,7 @@ func (r *recovering) giveUpSteps(plane *topology.ControlPlane) []string {
 	if len(hosts) == 0 || plane.Verdict.State != topology.StateDegraded {
 		return nil
 	}
-	return []string{destroyedCondition(plane, hosts), r.again(hosts, nil).For(r)}
-}
-
-// destroyedCondition returns the comment above a command that gives up machines.
-func destroyedCondition(plane *topology.ControlPlane, members []string) string {
-	answers := func(name string) bool {
-		n := plane.Node(name)
-		return n != nil && n.Report != nil
-	}
-	if slices.ContainsFunc(members, answers) {
-		return "# only if etcd will never run with its old data on " + notation.List(members) + " again:"
-	}
-	if len(members) == 1 {
-		return "# only if " + members[0] + " is gone permanently, with its disk:"
-	}
-	return "# only if " + notation.List(members) + " are gone permanently, with their disks:"
+	return []string{"# " + plane.GoneCondition(hosts) + ":", r.again(hosts, nil).For(r)}
 }
 
 // again returns this command with its argument and the nodes that it leaves out, and with these in addition.

@@ -37,8 +37,7 @@ func TestMachinesGone(t *testing.T) {
 				kit.Must(t, err)
 				return plane
 			}
-			s, _ := saver(t, "")
-			r := &recovering{RecoverOptions: &RecoverOptions{ClusterOptions: s.ClusterOptions}, fleet: fleettest.New()}
+			r := newRecovering(t, "")
 			steps := r.manualSteps(survey("", ""))
 			want := r.again(splitNames(c.exclude), splitNames(c.destroyed)).For(r)
 			if n := len(steps); n < 2 || steps[n-1] != want || !strings.HasPrefix(steps[n-2], "# only if ") {
@@ -78,8 +77,8 @@ func TestManualScreen(t *testing.T) {
 		"cp1 leaderless, cp2 cp3 off, no API",
 	} {
 		plane, status := advise(t, topologytest.Situation(t, 3, situation), topology.Choice{})
-		r := &recovering{RecoverOptions: &RecoverOptions{ClusterOptions: status.ClusterOptions}, fleet: fleettest.New()}
-		if err := r.end(t.Context(), remedy.Choose(plane, false)); !errors.Is(err, remedy.ErrManual) {
+		r := (&RecoverOptions{ClusterOptions: status.ClusterOptions, DryRun: true}).newRecovering(fleettest.New())
+		if err := r.runOn(t, plane); !errors.Is(err, remedy.ErrManual) {
 			t.Fatalf("%s: %v", situation, err)
 		}
 		screens.WriteString("== " + situation + "\n" + r.report.Words() + "\n")
@@ -100,17 +99,18 @@ func TestLastResortMakesProgress(t *testing.T) {
 				text := fmt.Sprintf("cp1 %s, cp2 %s, cp3 %s, no API", first, second, third)
 				plane, err := topology.New(topologytest.Situation(t, 3, text), topology.Choice{})
 				kit.Must(t, err)
-				without := remedy.RestoreWithout(plane)
-				if without == nil {
+				without, advised := remedy.RestoreWithout(plane)
+				if !advised {
 					continue
 				}
 
 				plane, err = topology.New(topologytest.Situation(t, 3, text), topology.Choice{Exclude: without.Exclude, Destroyed: without.Destroyed})
 				kit.Must(t, err)
-				for _, step := range plane.Verdict.Steps {
-					isAbout := func(name string) bool { return step.Node == name || strings.Contains(step.Arg, name) }
+				steps := topologytest.Words(topologytest.List(plane.Decision().Steps))
+				for _, step := range steps {
+					isAbout := func(name string) bool { return strings.Contains(step, name) }
 					if slices.ContainsFunc(without.Exclude, isAbout) {
-						t.Errorf("%s, without %s: %v", text, without.Exclude, plane.Verdict.Steps)
+						t.Errorf("%s, without %s: %v", text, without.Exclude, steps)
 						break
 					}
 				}

@@ -43,16 +43,19 @@ func TestSnapshotsStayOutOfWorkTree(t *testing.T) {
 	r := newRecovering(t, "")
 	r.fleet = cli.Fleet(&r.ClusterOptions, p.All())
 	r.Yes = true
-	chosen := remedy.Choose(p.Survey(t), false)
+
 	r.DryRun = true
-	if err := r.apply(t.Context(), chosen); !errors.Is(err, remedy.ErrNotAccepted) {
+	if err := r.runOn(t, p.Survey(t)); !errors.Is(err, remedy.ErrNotAccepted) {
 		t.Errorf("a dry run with --yes, and without --accept: %v", err)
 	}
 
 	r.DryRun = false
 	r.report = recoveryReport{}
-	r.Accept = []string{string(remedy.Compaction)}
-	kit.Must(t, r.apply(t.Context(), chosen))
+
+	chosen := remedy.Choose(p.Survey(t), false)
+	_, err = r.Run(t.Context(), chosen, func() error { return nil })
+	kit.Must(t, err)
+	r.report.Remedies = []*screen{r.screenOf(chosen)}
 	file := r.report.Remedies[0].Snapshot
 	requirePrivate(file)
 	if text := r.report.Words(); !strings.Contains(text, file) {

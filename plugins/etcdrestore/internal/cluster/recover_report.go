@@ -15,23 +15,14 @@ import (
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
 
-// The outcomes of recover.
-const (
-	outcomeNothing    = "nothing"
-	outcomePlanned    = "planned"
-	outcomeRecovered  = "recovered"
-	outcomeUnverified = "unverified"
-	outcomeManual     = "manual"
-)
-
 // recoveryReport is the output of recover -o json.
 type recoveryReport struct {
 	cli.TypeMeta
-	Outcome  string    `json:"outcome"`           // nothing, planned (--dry-run), recovered, unverified, or manual (see next)
-	State    string    `json:"state,omitempty"`   // of the last survey, as in status; absent after a verified restore
-	Message  string    `json:"message,omitempty"` // of that survey
-	Remedies []*screen `json:"remedies"`          // in their order
-	Next     []string  `json:"next"`              // commands to run next, in this order
+	Outcome  remedy.Outcome `json:"outcome"`           // nothing, planned (--dry-run), recovered, unverified, or manual (see next)
+	State    string         `json:"state,omitempty"`   // of the last survey, as in status; absent after a verified restore
+	Message  string         `json:"message,omitempty"` // of that survey
+	Remedies []*screen      `json:"remedies"`          // in their order
+	Next     []string       `json:"next"`              // commands to run next, in this order
 
 	Problems []topology.Finding `json:"problems,omitempty"`     // that remain, as in status
 	Stake    string             `json:"stake,omitempty"`        // what is at stake until the manual steps are taken
@@ -63,18 +54,18 @@ func (r recoveryReport) runbookCommand() string {
 func (r recoveryReport) Words() string {
 	var p output.Page
 	switch r.Outcome {
-	case outcomePlanned:
+	case remedy.OnlyPlanned:
 		return r.Remedies[0].Words() + "This was a dry run: nothing was changed.\n"
-	case outcomeNothing:
+	case remedy.NothingToDo:
 		p.Line("Nothing to recover: %s", r.Message)
-	case outcomeManual:
+	case remedy.NeedsPerson:
 		if r.introduced {
 			p.Line("No node was given up.")
 		} else {
 			p.Fold("", "  ", strings.ToUpper(r.State)+": "+r.Message)
 		}
 		p.Fact("At stake:", "%s", r.Stake)
-	case outcomeUnverified:
+	case remedy.Unverified:
 		p.Line("Restored, but not verified: run %s", r.Restore.Run)
 	default:
 		p.Line("Recovered: all checks have passed.")
@@ -100,7 +91,7 @@ func (r recoveryReport) Words() string {
 	}
 	printProblems(&p, r.State, problems)
 	results.FailureWords(&p, r.Failures, r.Message)
-	if r.Outcome == outcomeManual && len(r.Problems)+len(r.Failures) > 0 {
+	if r.Outcome == remedy.NeedsPerson && len(r.Problems)+len(r.Failures) > 0 {
 		p.Section("")
 	}
 

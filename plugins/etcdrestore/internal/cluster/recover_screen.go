@@ -41,20 +41,27 @@ type screen struct {
 
 	Actions []*remedy.Action `json:"actions,omitempty"` // of the remedy act, in their order
 
+	Serves   *remedy.Copy      `json:"serves,omitempty"`   // the data that the cluster has afterwards; absent if that is not known
 	SetAside []remedy.SetAside `json:"setAside,omitempty"` // readable data that reaches further, or may have another history
 
-	state   string
-	cluster string              // see confirmation
-	kept    int64               // revision of the data that the cluster has afterwards
-	routine safety.RoutineNotes // notes that are not on the screen
-	shown   bool
-	before  string        // the steps before a restore
-	leftOut []string      // nodes
-	implied []remedy.Risk // of starting kubelets, and of leaving out nodes that --exclude-node does not name
+	state          string
+	cluster        string              // see confirmation
+	routine        safety.RoutineNotes // notes that are not on the screen
+	before         string              // the steps before a restore
+	leftOut        []string            // nodes
+	startsKubelets bool                // that is a risk
 
 	unschedules string // see scheduledBackup.warning
 	atTerminal  bool   // the user confirms with an answer, and not with flags
 	introduced  string // the verdict that has preceded a question; "" if there was none
+}
+
+// screenOf returns the screen of a remedy.
+func (r *recovering) screenOf(chosen *remedy.Remedy) *screen {
+	if r.screens[chosen] == nil {
+		r.screens[chosen] = r.newScreen(chosen.Proposed())
+	}
+	return r.screens[chosen]
 }
 
 func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
@@ -63,16 +70,15 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 	s := &screen{
 		Remedy:  chosen.Kind,
 		Broken:  v.Message,
-		Loses:   lossWithoutRepair(chosen.Plane),
+		Loses:   lossOf(chosen.Effect),
 		Members: chosen.Members,
-		Risks:   append([]remedy.Risk{}, chosen.Risks...),
 		Notes:   []string{},
 		Pause:   pauseWarning(chosen.Plane, nil),
 		state:   v.State,
 		cluster: cli.DescribeCluster(&r.ClusterOptions, chosen.Plane),
-		kept:    chosen.Served,
-		leftOut: r.ExcludeNode,
+		leftOut: chosen.Choice.Exclude,
 	}
+	s.setEffect(chosen)
 
 	s.atTerminal = !r.Yes && !r.DryRun && output.CanAsk(r.Streams)
 	if r.introduced != nil {
@@ -87,11 +93,7 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 		s.before += "disable etcd and start the kubelet on " + notation.List(kubelets) + ", then "
 	}
 
-	s.implied = risks
-	if r.leftOut && chosen.Kind == remedy.Restore && !slices.Contains(s.implied, remedy.Reconfigure) {
-		s.implied = append(s.implied, remedy.Reconfigure)
-	}
-	s.Risks = append(s.Risks, s.implied...)
+	s.startsKubelets = slices.Contains(risks, remedy.Restart)
 
 	switch chosen.Kind {
 	case remedy.Act:
@@ -125,9 +127,9 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 		s.Does = common.action + output.Prefixed("; once its old etcd is disabled, start the kubelet on ", notation.List(kubelets))
 		s.Takes = common.downtime
 		s.WayBack = common.wayBack.text
-		s.SetAside = chosen.SetAside
+
 		if s.asideText(remedy.Divergent, remedy.Loss) != "" {
-			s.Loses = fmt.Sprintf("all writes that exist only on %s; the cluster stays at revision %d", members, chosen.Served)
+			s.Loses = fmt.Sprintf("all writes that exist only on %s; the cluster stays at revision %d", members, s.kept())
 		} else {
 			s.Broken = brokenMembers(chosen.Plane)
 		}
@@ -157,9 +159,37 @@ func (r *recovering) newScreen(chosen *remedy.Remedy) *screen {
 	return s
 }
 
+// setEffect takes the effect of a remedy, and its risks.
+func (s *screen) setEffect(chosen *remedy.Remedy) {
+	s.Serves = chosen.Effect.Serves
+	s.SetAside = chosen.Effect.SetAside
+	s.Risks = chosen.Consents()
+}
+
+// kept returns the revision of the data that the cluster has afterwards, or 0 if that is not known.
+func (s *screen) kept() int64 { return cmp.Or(s.Serves, &remedy.Copy{}).Revision }
+
+// lossOf returns the data loss of an effect, unless a more exact text describes what it loses.
+func lossOf(e remedy.Effect) string {
+	if e.LosesNothing() {
+		return noLoss
+	}
+	return "not known yet" + output.Prefixed(": ", e.Unknown)
+}
+
+const noLoss = "none"
+
+// lossWords returns the data loss. For a cluster that is down, it names the data that comes back.
+func (s *screen) lossWords() string {
+	if s.Loses != noLoss || s.state != topology.StateDown {
+		return s.Loses
+	}
+	return fmt.Sprintf("%s; etcd keeps the data of %s, at revision %d", s.Loses, s.Serves.Name, s.Serves.Revision)
+}
+
 // fullDatabase describes the reason for a compaction.
 func fullDatabase(plane *topology.ControlPlane) string {
-	if plane.Decision().Has(decision.Disarm) {
+	if compact, _ := decision.Find[decision.Compact](plane.Decision().Steps); compact.Full {
 		return plane.Verdict.Message
 	}
 	return "The database is close to its quota. Once it is full, etcd refuses all writes."
@@ -282,11 +312,10 @@ func (s *screen) riskLine(text string, risk remedy.Risk) string {
 	return fmt.Sprintf("%s (--accept %s)", text, risk)
 }
 
-func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
+func (s *screen) setSource(search *remedy.Search) {
+	from := search.Source
 	s.Source = from
-	s.kept = from.Revision
-	s.Risks = append([]remedy.Risk{}, slices.Concat(search.RisksOf(from), s.implied)...)
-	s.SetAside = search.SetAsideBy(from)
+	s.setEffect(search.Remedy)
 
 	what := "the data of " + from.Name
 	switch {
@@ -330,7 +359,11 @@ func (s *screen) setSource(from *remedy.Source, search *remedy.Search) {
 		lost = append(lost, "none found. Data older than the WAL is unverified, and the disk may have lost the last writes")
 	}
 
-	s.Loses = cmp.Or(output.Joined("; ", lost...), "none, as verified with the WALs of the members")
+	if len(lost) == 0 && search.Effect.LosesNothing() {
+		lost = append(lost, "none, as verified with the WALs of the members")
+	}
+
+	s.Loses = cmp.Or(output.Joined("; ", lost...), "not known")
 	s.Notes = append(s.Notes, staleSource(search.Plane, from)...)
 	s.Notes = append(s.Notes, search.Passed...)
 	s.routine.Always = append(s.routine.Always, search.Older...)
@@ -400,7 +433,7 @@ func (s *screen) asideText(risks ...remedy.Risk) string {
 func (s *screen) givenUp() string {
 	var texts []string
 	for _, a := range s.SetAside {
-		isOlder := a.Revision > 0 && a.Revision <= s.kept
+		isOlder := a.Revision > 0 && a.Revision <= s.kept()
 		if a.Risk == "" && !isOlder {
 			texts = append(texts, describeAside(a))
 		}
@@ -420,8 +453,10 @@ func describeAside(a remedy.SetAside) string {
 	return fmt.Sprintf("%s (revision %d)", a.Name, a.Revision)
 }
 
-func (s *screen) setPlan(r clusterPlanReport, plane *topology.ControlPlane, hints hint.Target) {
+func (s *screen) setPlan(r clusterPlanReport, chosen *remedy.Remedy, hints hint.Target) {
 	plan := r.plan
+	chosen.Source.Corrupt = plan.Decision.Snapshot.Corrupt
+	s.setEffect(chosen)
 	s.Moves = r.moves()
 	s.Pause = r.pause
 	s.unschedules = r.unschedules
@@ -437,11 +472,11 @@ func (s *screen) setPlan(r clusterPlanReport, plane *topology.ControlPlane, hint
 		s.Loses = r.lost()
 	}
 	if plan.Decision.Snapshot.Corrupt {
-		s.Risks = append(s.Risks, remedy.Corrupt)
+
 		s.Loses = "values may be wrong, because the data has the alarm CORRUPT; other loss: " + s.Loses
 	}
 
-	back := wayBackFrom(plan.ID(), s.leftOut, plan.Decision.OldClusters, hasOldData(plane) || !s.Source.Backup, hints)
+	back := wayBackFrom(plan.ID(), s.leftOut, plan.Decision.OldClusters, hasOldData(chosen.Plane) || !s.Source.Backup, hints)
 	back = back.without(withoutOldData(plan))
 	s.WayBack = back.text
 	s.Back = back.command
@@ -452,7 +487,7 @@ func (s *screen) setPlan(r clusterPlanReport, plane *topology.ControlPlane, hint
 	}
 	notes = append(notes, s.Notes...)
 	for _, w := range checkWarnings(plan) {
-		if w.Check != "Kubelet" || slices.Contains(s.implied, remedy.Restart) { // otherwise the action says enough
+		if w.Check != "Kubelet" || s.startsKubelets { // otherwise the action says enough
 			notes = append(notes, w.What)
 		}
 	}
@@ -487,7 +522,7 @@ func (s *screen) Words() string {
 		headline: strings.ToUpper(s.state) + ": " + s.Broken,
 		cluster:  s.cluster,
 		action:   s.Does,
-		loss:     []string{s.Loses},
+		loss:     []string{s.lossWords()},
 		moves:    s.Moves,
 		downtime: s.Takes,
 		wayBack:  wayBack{s.WayBack, s.Back},
@@ -497,10 +532,11 @@ func (s *screen) Words() string {
 	if s.introduced != "" && s.Broken == s.introduced {
 		c.headline = "Plan:"
 	}
-	c.warn(s.warning(), s.Pause, s.unschedules)
 	if s.Remedy == remedy.Act {
+		c.warn(s.Pause)
 		return s.actionWords(c)
 	}
+	c.warn(s.warning(), s.Pause, s.unschedules)
 	return c.shortened()
 }
 

@@ -264,9 +264,9 @@ func (p *past) screenOf(t *testing.T, chosen *remedy.Remedy, backup string) *scr
 	if chosen.Kind == remedy.Restore {
 		search := &remedy.Search{Remedy: chosen, Fleet: cli.Fleet(&o.ClusterOptions, p.All()), Argument: backup}
 		defer search.Close(t.Context())
-		from, err := search.Best(t.Context())
+		_, err := search.Best(t.Context())
 		kit.Must(t, err)
-		s.setSource(from, search)
+		s.setSource(search)
 	}
 	return s
 }
@@ -282,7 +282,7 @@ func (p *past) summary(t *testing.T, s *screen) string {
 	shown := strings.Join(strings.Fields(s.Words()), "")
 	for _, a := range s.SetAside {
 		text += fmt.Sprintf(", %s %s", a.Name, cmp.Or(a.Risk, "given up"))
-		matters := a.Risk != "" || a.Revision > s.kept
+		matters := a.Risk != "" || a.Revision > s.kept()
 		if strings.Contains(shown, a.Name+"(") != matters || a.Risk != "" && strings.HasPrefix(s.Loses, "no") {
 			t.Errorf("the screen hides %s, or shows it needlessly:\n%s", a.Name, s.Words())
 		}

@@ -32,7 +32,7 @@ func downStake(v topology.Verdict, d decision.Decision) string {
 	}
 
 	const outage = "etcd's clients, such as the Kubernetes API, are down"
-	restores := d.Has(decision.Plan, decision.LeaveOut, decision.Rebuild, decision.SaveMember)
+	restores := d.NeedsSource || d.Has(decision.Is[decision.Plan], decision.Is[decision.LeaveOut], decision.Is[decision.Rebuild])
 	switch {
 	case !restores, v.Salvage != nil && v.Salvage.Provable:
 		return outage

@@ -22,26 +22,24 @@ import (
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
-// TestConsent checks that no node is changed without the consent for each risk, or after the facts have changed.
+// TestConsent checks that no node is changed without the consent for each risk.
 func TestConsent(t *testing.T) {
 	t.Parallel()
 	errAsked := errors.New("the work has begun")
 	for _, c := range []struct {
-		first, then string
-		accept      []string
-		want        error
+		situation string
+		accept    []string
+		want      error
 	}{
-		{"all well", "", nil, remedy.ErrManual},     // no API server was asked
-		{"unauthorized", "", nil, proof.ErrUnknown}, // they are ready, but these nodes do not answer the checks
-		{"cp2 cp3 off, cp1 leaderless", "", riskNames(remedy.Risks()), remedy.ErrManual},
-		{"cp2 differs", "", []string{"backup"}, remedy.ErrNotAccepted},
-		{"cp1 hangs, cp2 cp3 damaged", "", nil, remedy.ErrNotAccepted},
-		{"cp1 hangs, cp2 cp3 damaged", "", []string{"unproven"}, errAsked},
-		{"cp1 hangs, cp2 cp3 damaged", "", []string{"unproven"}, preflight.ErrPreflight}, // before etcd is stopped
-		{"cp1 hangs, cp2 cp3 damaged", "all well", []string{"unproven"}, remedy.ErrOutdated},
-		{"cp3 empty", "cp3 stopped", nil, remedy.ErrOutdated},
+		{"all well", nil, remedy.ErrManual},     // no API server was asked
+		{"unauthorized", nil, proof.ErrUnknown}, // they are ready, but these nodes do not answer the checks
+		{"cp2 cp3 off, cp1 leaderless", remedy.RiskNames(remedy.Risks()), remedy.ErrManual},
+		{"cp2 differs", []string{"backup"}, remedy.ErrNotAccepted},
+		{"cp1 hangs, cp2 cp3 damaged", nil, remedy.ErrNotAccepted},
+		{"cp1 hangs, cp2 cp3 damaged", []string{"unproven"}, errAsked},
+		{"cp1 hangs, cp2 cp3 damaged", []string{"unproven"}, preflight.ErrPreflight}, // before etcd is stopped
 	} {
-		t.Run(c.first+" "+c.then, func(t *testing.T) {
+		t.Run(c.situation, func(t *testing.T) {
 			t.Parallel()
 			var checks nodefix.Preview
 			if errors.Is(c.want, preflight.ErrPreflight) {
@@ -49,19 +47,16 @@ func TestConsent(t *testing.T) {
 			}
 
 			nodes := &fleet.Nodes{}
-			for i, answer := range topologytest.Situation(t, 3, c.first).Answers {
+			for _, answer := range topologytest.Situation(t, 3, c.situation).Answers {
 				nodes.All = append(nodes.All, &fleettest.Node{Host: answer.Host, Answer: func(args []string) (any, error) {
-					now := answer
-					if c.then != "" {
-						answer = topologytest.Situation(t, 3, c.then).Answers[i]
-					}
+
 					if slices.Contains(args, "fix") { // the checks before the question
 						return nodeapi.FixAnswer{Previews: []nodefix.Preview{checks}}, nil
 					}
-					if !slices.Contains(args, "status") || now.Err != nil {
-						return nil, errors.Join(now.Err, errAsked)
+					if !slices.Contains(args, "status") || answer.Err != nil {
+						return nil, errors.Join(answer.Err, errAsked)
 					}
-					return nodeapi.Status{Report: *now.Report}, nil
+					return nodeapi.Status{Report: *answer.Report}, nil
 				}})
 			}
 			s, _ := saver(t, "")
@@ -79,7 +74,9 @@ func TestOneScreen(t *testing.T) {
 	long := strings.Repeat("a word\x1b[2J ", 200)
 	s := &screen{Broken: long, Takes: long, WayBack: long, state: topology.StateDown, Back: "kubectl etcd-restore rollback"}
 	loss := &schema.Loss{AuthLost: true, Doubts: []string{long}}
-	s.setSource(&remedy.Source{Name: long, Salvage: &nodeapi.Salvage{Loss: loss}}, &remedy.Search{Remedy: &remedy.Remedy{Plane: &topology.ControlPlane{}}, Passed: []string{long, long}})
+	search := &remedy.Search{Remedy: &remedy.Remedy{Plane: &topology.ControlPlane{}}, Passed: []string{long, long}}
+	search.Choose(&remedy.Source{Name: long, Salvage: &nodeapi.Salvage{Loss: loss}})
+	s.setSource(search)
 	var out bytes.Buffer
 	cli.Show(cli.Streams{ErrOut: &out}, s)
 	kit.Fits(t, out.String())
@@ -95,7 +92,7 @@ func TestNotesStayWhole(t *testing.T) {
 	t.Parallel()
 	note := "BEGIN " + strings.Repeat("a word ", 30) + "END" // four lines
 	for count := 1; count <= 8; count++ {
-		s := &screen{Broken: "etcd is down.", Does: "restore", Loses: "none", Notes: slices.Repeat([]string{note}, count), state: topology.StateDown}
+		s := &screen{Broken: "etcd is down.", Does: "restore", Loses: "some", Notes: slices.Repeat([]string{note}, count), state: topology.StateDown}
 		text := s.Words()
 		shown := min(count, 4)
 		if strings.Count(text, "BEGIN") != shown || strings.Count(text, "END") != shown {

@@ -225,7 +225,7 @@ func (o *SaveOptions) acceptingLoss(plane *topology.ControlPlane) hint.Command {
 // nextCommands returns the commands that prepare a restore of the file, and last the one that restores it.
 func (o *SaveOptions) nextCommands(plane *topology.ControlPlane) (commands []string) {
 	ownHosts := o.StatefulSet.Target == "" && !fleet.Managed(plane)
-	if ownHosts && plane.Verdict.State != topology.StateExternal && plane.BeforePlan() != "" {
+	if ownHosts && plane.Verdict.State != topology.StateExternal && plane.NeedsMoreThanPlan() {
 		commands = append(commands, "# some nodes are missing; this shows what a restore needs first", hint.Plugin("status").For(o))
 	}
 	return append(commands, targetOf(&o.ClusterOptions).afterSave(plane, o.File))
@@ -241,7 +241,7 @@ func (o onHosts) afterSave(plane *topology.ControlPlane, file string) string {
 	}
 
 	restore := hint.Plugin("restore", file)
-	if plane.BeforePlan() == "" { // otherwise only the user knows which nodes may be left out
+	if !plane.NeedsMoreThanPlan() { // otherwise only the user knows which nodes may be left out
 		restore = restore.Shell(exclusionFlags(plane))
 	}
 	return restore.For(o)

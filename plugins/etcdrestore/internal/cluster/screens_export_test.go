@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
+	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
 	"github.com/etcd-restore/etcd-restore/pkg/snapshot"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -31,7 +32,7 @@ func NewCmdStatusWith(streams cli.Streams, opts *cli.Options, open Opener) *cobr
 
 // NewCmdRecoverWith returns the command "recover", whose nodes come from open. Its argument is a local file.
 func NewCmdRecoverWith(streams cli.Streams, opts *cli.Options, open Opener) *cobra.Command {
-	o := &RecoverOptions{ClusterOptions: cli.ClusterOptions{Options: opts, Streams: streams}, freshFor: freshFor}
+	o := &RecoverOptions{ClusterOptions: cli.ClusterOptions{Options: opts, Streams: streams}}
 	return withRun(NewCmdRecover(streams, opts), o, func(ctx context.Context, args []string) error {
 		if len(args) > 0 {
 			o.Backup = args[0]
@@ -61,4 +62,15 @@ func withRun(cmd *cobra.Command, o flagged, run func(ctx context.Context, args [
 		return run(cmd.Context(), args)
 	}
 	return cmd
+}
+
+// Screen is what recover shows before a remedy.
+type Screen = screen
+
+// RecoverThrough runs recover on the cluster that wrap makes from the real one. It returns the screens of the remedies.
+func (o *RecoverOptions) RecoverThrough(ctx context.Context, open Opener, wrap func(remedy.Cluster) remedy.Cluster) ([]*Screen, error) {
+	r := o.newRecovering(open(ctx, &o.ClusterOptions))
+	result, err := remedy.Recover(ctx, wrap(r), r, r.request())
+	err = r.describe(ctx, result, err)
+	return r.report.Remedies, err
 }

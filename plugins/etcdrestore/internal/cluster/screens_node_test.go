@@ -162,10 +162,10 @@ func (n *screenNode) previews(ctx context.Context, input []byte) (answer nodeapi
 
 // preview returns the real preview if a report is enough for that, and otherwise the name of the action.
 func (n *screenNode) preview(ctx context.Context, task nodefix.Task) nodefix.Preview {
-	if task.Kind == nodefix.Preflight {
+	if _, is := task.Do.(nodefix.Preflight); is {
 		return nodefix.Preview{}
 	}
-	if err := nodefix.Check(n.report, task.Action); err != nil {
+	if err := n.report.CheckFix(task.Do); err != nil {
 		return nodefix.Preview{Error: err.Error()}
 	}
 	if n.refuses {
@@ -173,8 +173,8 @@ func (n *screenNode) preview(ctx context.Context, task nodefix.Task) nodefix.Pre
 	}
 	n.previewed.Store(true)
 
-	restartsKubelet := task.Is(decision.StartEtcd, decision.RestartKubelet) && n.report.Kubelet.Running
-	if restartsKubelet || task.Is(decision.MoveAside, decision.StopEtcd) {
+	restartsKubelet := (task.Do == decision.StartEtcd{} || task.Do == decision.RestartKubelet{}) && n.report.Kubelet.Running
+	if restartsKubelet || task.Do == (decision.MoveAside{}) || task.Do == (decision.StopEtcd{}) {
 		facts := &node.Facts{}
 		facts.Runs.Path = n.t.TempDir()
 		if started := n.report.Kubelet.Started; started != nil {
@@ -183,11 +183,15 @@ func (n *screenNode) preview(ctx context.Context, task nodefix.Task) nodefix.Pre
 		return (&nodefix.Node{Facts: facts, Report: n.report}).Preview(ctx, task)
 	}
 
-	risk := nodefix.Reconfigure
-	if task.Is(decision.StartRuntime, decision.StartKubelet, decision.RestartKubelet, decision.StartEtcd, decision.RestartComponent, decision.EndLeftover) {
-		risk = nodefix.Restart
+	traits := task.Do.Traits()
+	effect := nodefix.Effect{Changes: []string{"<file>"}}
+	switch task.Do.(type) {
+	case decision.StartRuntime, decision.StartKubelet, decision.RestartKubelet, decision.StartEtcd:
+		effect = nodefix.Effect{Programs: []nodefix.Program{{Name: "<program>", State: "stopped"}}}
+	case decision.Restart, decision.EndLeftover:
+		effect = nodefix.Effect{Programs: []nodefix.Program{{Name: "<program>", State: "running"}}}
 	}
-	return nodefix.Preview{Does: "<" + strings.TrimSpace(string(task.Kind)+" "+task.Arg) + ">", Risks: []nodefix.Risk{risk}}
+	return nodefix.Preview{Does: "<" + strings.TrimSpace(traits.Name+" "+traits.Arg) + ">", Effect: effect}
 }
 
 // save writes a snapshot with the revision of the report. A damaged database is repaired completely, and a damaged WAL loses its end.

@@ -20,7 +20,7 @@ import (
 // the advice has a restore anyway. snapshot is the user's backup, or "".
 func (o advice) restoreAll(plane *topology.ControlPlane, snapshot string) string {
 	possible := plane.Split() != nil && plane.Check() == nil
-	if !possible || plane.Verdict.State != topology.StateSplit || plane.Decision().Has(decision.Plan) {
+	if !possible || plane.Verdict.State != topology.StateSplit || plane.Decision().Has(decision.Is[decision.Plan]) {
 		return ""
 	}
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/setrestore"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -49,9 +50,9 @@ func (r setRejoinPlan) Words() string {
 	return p.String()
 }
 
-func (o inSet) commands(a advice, plane *topology.ControlPlane, steps []topology.Step) []string {
+func (o inSet) commands(a advice, plane *topology.ControlPlane, steps []decision.Step) []string {
 	seen := map[string]bool{} // one command starts or stops all pods
-	return a.steps(plane, steps, func(plane *topology.ControlPlane, s topology.Step, saved string) string {
+	return a.steps(plane, steps, func(plane *topology.ControlPlane, s decision.Step, saved string) string {
 		c := o.command(a, plane, s, saved)
 		if seen[c] {
 			return ""
@@ -62,31 +63,31 @@ func (o inSet) commands(a advice, plane *topology.ControlPlane, steps []topology
 }
 
 // command returns the command for a step. The user cannot log in to the hosts of a StatefulSet.
-func (o inSet) command(a advice, plane *topology.ControlPlane, s topology.Step, saved string) string {
+func (o inSet) command(a advice, plane *topology.ControlPlane, s decision.Step, saved string) string {
 	set := o.StatefulSet.Set()
-	switch s.Do {
-	case topology.DoOn, topology.DoLogin, topology.DoFetch:
-		return set.Inspect(s.Node).For(o)
-	case topology.DoAsk:
-		if scale, ok := set.ScaleBack(len(strings.Fields(s.Node))); ok {
+	switch action := s.Do.(type) {
+	case decision.Shell, decision.Login:
+		return set.Inspect(s.On).For(o)
+	case decision.Salvage:
+		if !action.Stays {
+			return set.Inspect(s.On).For(o)
+		}
+	case decision.Ask:
+		if scale, ok := set.ScaleBack(len(action.Nodes)); ok {
 			return scale.For(o)
 		}
 		return "# the StatefulSet has no PVCs for these members: " + hint.Help("statefulset").For(o)
-	case topology.DoStop:
+	case decision.StopPods:
 		if stop, ok := set.StopCommand(); ok {
 			return stop.For(o)
 		}
 		return "# do not scale this StatefulSet to zero, which can delete data; save now:"
-	case topology.DoWatch:
-		return hint.Plugin("status").For(o)
-	case topology.DoPlan: // a restore includes all pods
-		return hint.Plugin("plan", a.planned(plane, s.Arg, saved)).For(o)
-	case topology.DoLeaveOut:
+	case decision.LeaveOut:
 		return "# only if a node or a disk is lost permanently, replace its PVC: " + hint.Help("statefulset").For(o)
-	case topology.DoRemove:
-		return o.etcdctl(plane, "", "member remove "+s.Arg)
-	case topology.DoEtcdctl:
-		return o.etcdctl(plane, s.Node, s.Arg)
+	case decision.RemoveMember:
+		return o.etcdctl(plane, "", "member remove "+action.ID)
+	case decision.Etcdctl:
+		return o.etcdctl(plane, s.On, action.Args)
 	}
 	return a.command(plane, s, saved)
 }

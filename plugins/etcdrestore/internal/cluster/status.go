@@ -171,8 +171,8 @@ func (o *StatusOptions) Commands(plane *topology.ControlPlane) []string {
 func (o *StatusOptions) advisor(plane *topology.ControlPlane) advice {
 	v := plane.Verdict
 	advisor := advice{ClusterOptions: &o.ClusterOptions, members: o.Members}
-	switch {
-	case remedy.Choose(plane, len(o.Snapshots) > 0).Kind != remedy.Restore && remedy.RestoreWithout(plane) == nil:
+	switch _, without := remedy.RestoreWithout(plane); {
+	case remedy.Choose(plane, len(o.Snapshots) > 0).Kind != remedy.Restore && !without:
 	case plane.BestSnapshot() != "":
 		advisor.source = plane.BestSnapshot()
 	case v.Salvage == nil && v.Archive == "" && v.Older == nil:

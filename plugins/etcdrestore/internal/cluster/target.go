@@ -5,6 +5,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/clusterrestore"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/run/settings"
@@ -29,7 +30,7 @@ type target interface {
 	// journals returns the report of a run, without the checks. "" is the last restore.
 	journals(ctx context.Context, nodes *fleet.Nodes, run string) (restoreReport, error)
 	// commands returns steps as commands that the user can paste.
-	commands(advice, *topology.ControlPlane, []topology.Step) []string
+	commands(advice, *topology.ControlPlane, []decision.Step) []string
 	// afterSave returns the command that follows a snapshot.
 	afterSave(plane *topology.ControlPlane, file string) string
 }

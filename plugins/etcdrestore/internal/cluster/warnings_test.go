@@ -72,8 +72,10 @@ func TestRecoverShowsOnlyWarnings(t *testing.T) {
 		Routine: safety.RoutineNotes{Always: []string{"revision was raised"}},
 		Checks:  map[string]*preflight.Report{"cp1": {Results: []preflight.Result{{Severity: preflight.Warning, What: "no magic number", NoOldData: true}}}},
 	}
-	s := &screen{Source: &remedy.Source{}, kept: 100, SetAside: []remedy.SetAside{{Name: "older", Revision: 99}, {Name: "newer", Revision: 101}}}
-	s.setPlan(clusterPlanReport{plan: plan}, &topology.ControlPlane{}, hint.Target{})
+	aside := []remedy.SetAside{{Name: "older", Revision: 99}, {Name: "newer", Revision: 101}}
+	chosen := &remedy.Remedy{Plane: &topology.ControlPlane{}, Source: &remedy.Source{}, Effect: remedy.Effect{Serves: &remedy.Copy{Revision: 100}, SetAside: aside}}
+	s := &screen{Source: chosen.Source}
+	s.setPlan(clusterPlanReport{plan: plan}, chosen, hint.Target{})
 
 	for text, shown := range map[string]bool{"members are unknown": true, "newer": true, "was raised": false, "magic": false, "older": false} {
 		if strings.Contains(s.Words(), text) != shown {

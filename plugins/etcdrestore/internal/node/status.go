@@ -4,12 +4,12 @@ import (
 	"context"
 	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
@@ -95,7 +95,7 @@ func newNodeStatus(f *node.Facts, program string) nodeStatus {
 func (s *nodeStatus) judge(program string) results.Verdict {
 	advice := s.Judge(nodeapi.UnfinishedRuns(s.Runs.Unfinished))
 	v := results.Verdict{State: advice.State, Message: advice.Message, Next: []string{}}
-	for _, step := range advice.Steps {
+	for _, step := range (decision.Reader{}).List(advice.Steps) {
 		v.Next = append(v.Next, s.command(hint.Target{Program: program}, step))
 	}
 	v.Next = slices.Compact(v.Next) // recover takes several steps
@@ -103,26 +103,40 @@ func (s *nodeStatus) judge(program string) results.Verdict {
 }
 
 // command converts a step to a command on the node.
-func (s *nodeStatus) command(t hint.Target, step topology.Step) string {
-	switch step.Do {
-	case topology.DoStatus:
-		return strings.TrimSpace(step.Arg + " " + hint.OnNode("status").For(t))
-	case topology.DoNote:
-		return "# " + step.Arg + ":"
-	case topology.DoSave:
-		return hint.OnNode("save", hint.FreeName("snapshot.db", "snapshot-", ".db")).Shell(step.Arg).For(t)
-	case topology.DoPlan:
+func (s *nodeStatus) command(t hint.Target, step decision.Step) string {
+	save := hint.OnNode("save", hint.FreeName("snapshot.db", "snapshot-", ".db"))
+	switch a := step.Do.(type) {
+	case decision.Task:
+		return "# " + a.Text + ":"
+	case decision.Shell:
+		return a.Command
+	case decision.Elsewhere:
+		return a.Command
+	case decision.Status:
+		if a.AsRoot {
+			return "sudo " + hint.OnNode("status").For(t)
+		}
+		return hint.OnNode("status").For(t)
+	case decision.Wait:
+		return hint.OnNode("status").For(t)
+	case decision.Save:
+		return save.For(t)
+	case decision.SalvageHere:
+		return save.Flag("source", "data-dir").When(a.Partial, "allow-partial").For(t)
+	case decision.Plan:
 		return hint.OnNode("plan", "SNAPSHOT").For(t)
-	case topology.DoRun:
+	case decision.RestoreHere:
 		return hint.OnNode("restore", "SNAPSHOT").For(t)
-	case topology.DoResume, topology.DoRollback, topology.DoRuns:
-		return hint.OnNode(string(step.Do), step.Arg).For(t)
-	case topology.DoFixPaths:
+	case decision.Resume:
+		return hint.OnNode("resume", a.Run).For(t)
+	case decision.Rollback:
+		return hint.OnNode("rollback", a.Run).For(t)
+	case decision.ShowRun:
+		return hint.OnNode("runs", a.Run).For(t)
+	case decision.FixPaths:
 		return hint.OnNode("fix-paths").Switch("yes").For(t)
-	case topology.DoRecover, topology.DoEtcdctl:
-		return hint.Plugin("recover").Via(" --local" + cli.OverSSH(s.otherHosts()...)).For(t)
 	}
-	return step.Arg
+	return hint.Plugin("recover").Via(" --local" + cli.OverSSH(s.otherHosts()...)).For(t)
 }
 
 // otherHosts returns the logins to the other members, if recover cannot decide without their reports.

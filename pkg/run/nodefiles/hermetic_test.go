@@ -1,5 +1,0 @@
-package nodefiles
-
-import "github.com/etcd-restore/etcd-restore/test/support/hermetic"
-
-func init() { hermetic.Enter() }
