@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/host/controlplane"
 )
@@ -25,8 +26,7 @@ func planHostname(ctx context.Context, n *Node, _ decision.SetHostname) (*Plan, 
 		if err := rewrite(keep, "/etc/hostname", []byte(name+"\n")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		// The kubelet ends first. After an interruption, it would otherwise keep the wrong name, which no diagnosis shows.
-		if err := controlplane.TerminateKubelet(n.Kubelet.State.PID); err != nil {
+		if err := n.endRenamedKubelet(); err != nil {
 			return err
 		}
 		if err := executePrivileged(ctx, "hostname", name); err != nil {
@@ -36,4 +36,13 @@ func planHostname(ctx context.Context, n *Node, _ decision.SetHostname) (*Plan, 
 	}
 	does := fmt.Sprintf("change the host name from %s back to %s, and %s", n.Hostname, name, kubelet.Does)
 	return &Plan{Does: does, State: kubelet.State, Since: kubelet.Since, Effect: kubelet.with("/etc/hostname"), Do: rename}, nil
+}
+
+// endRenamedKubelet ends the kubelet before the host name changes. After an interruption, it would otherwise keep the wrong name,
+// which no diagnosis shows. A kubelet that runs our pod still has the right name, and the runtime may kill us when it ends.
+func (n *Node) endRenamedKubelet() error {
+	if disk.InPod() {
+		return nil
+	}
+	return controlplane.TerminateKubelet(n.Kubelet.State.PID)
 }
