@@ -22,15 +22,17 @@ var ErrWebhook = errors.New("no pod can be created")
 const admissionTimeout = 35 * time.Second
 
 // TryPod creates a pod in the namespace default as a dry run, which stores nothing. It returns ErrWebhook if a webhook cannot be
-// called, and nil if the pod is accepted or a webhook denies it. After any other error, the webhooks may not have been called.
+// called, and nil if the pod is accepted. After any other error, the webhooks may not have been called.
 func (c *Client) TryPod(ctx context.Context) error {
 	request, cancel := context.WithTimeout(quiet(ctx), admissionTimeout)
 	defer cancel()
 	_, err := c.kube.CoreV1().Pods(metav1.NamespaceDefault).Create(request, harmlessPod(), metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 
 	switch {
-	case err == nil, strings.Contains(err.Error(), "denied the request"):
+	case err == nil:
 		return nil
+	case strings.Contains(err.Error(), "denied the request"): // the API server only returns the first of all errors
+		return fmt.Errorf("it is not known whether the other webhooks answer, because %w", err)
 	case apierrors.IsInternalError(err) && unansweredWebhook.MatchString(err.Error()):
 		return hint.New(fmt.Errorf("%w: %w", ErrWebhook, err), "repair the webhook's pods and Service; or let requests pass without it: %s", PassWebhook(quiet(ctx), c.kube, err))
 	}

@@ -5,11 +5,15 @@ package apiserver
 import (
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
@@ -59,4 +63,18 @@ func TestTryPod(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+// The API server only returns the first error of its webhooks, so a denial can hide one that does not answer.
+func TestDenialProvesNothing(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `admission webhook "registries.test" denied the request: only our images`, http.StatusBadRequest)
+	}))
+	defer server.Close()
+
+	c := &Client{kube: kubernetes.NewForConfigOrDie(&rest.Config{Host: server.URL})}
+	if err := c.TryPod(t.Context()); err == nil || errors.Is(err, ErrWebhook) {
+		t.Errorf("got %v, want an error that is not %v", err, ErrWebhook)
+	}
 }
