@@ -264,7 +264,7 @@ func TestRecoverAsks(t *testing.T) {
 
 		result := r.answer(t, "Is cp3 gone for good?", "cp3", "y")
 		requireCode(t, done, result)
-		requireText(t, result.Stdout, "Recovered: ", "remove its member")
+		requireText(t, result.Stdout, "Repaired in part: ", "remove its member")
 		requireMembers(t, 2)
 	})
 
@@ -272,6 +272,7 @@ func TestRecoverAsks(t *testing.T) {
 	t.Run("one of two is off", func(t *testing.T) {
 		r.powerOff(t, cp2)
 		defer r.powerOn(t, cp2.Name)
+		r.awaitDiagnosis(t, "quorum lost") // a leader steps down only after its election timeout
 		requireCode(t, stuck, r.act(t, acceptActions))
 
 		r.node.Shell(t, "mv /etc/kubernetes/*admin.conf /root")

@@ -343,6 +343,9 @@ func Ask(ctx context.Context, n transport.Node, timeout time.Duration) topology.
 		a.Err = fmt.Errorf("%w within %s", ErrSilent, timeout)
 	case errors.Is(err, nodeapi.ErrNoNode):
 		a.Err = fmt.Errorf("%s: %w", n.Name(), topology.ErrBare)
+		if login, has := n.(interface{ Address() string }); has {
+			a.Address = login.Address()
+		}
 	default:
 		a.Err = err
 	}

@@ -91,6 +91,9 @@ func (r *Remedy) preview(ctx context.Context, c Cluster) (refused []*Action) {
 		}
 		return waiting.has(a.step)
 	})
+	if !r.has(r.mayStartEtcd) {
+		r.Effect.SetAside = nil
+	}
 	return refused
 }
 

@@ -3,6 +3,7 @@ package remedy
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -71,6 +72,18 @@ func TestCheckNodes(t *testing.T) {
 	for failure, want := range map[string]error{"": nil, "the disk is full": preflight.ErrPreflight} {
 		if err := r.checkNodes(t.Context(), previewing{previews: []nodefix.Preview{{Error: failure}}}, nodefix.Preflight{}); !errors.Is(err, want) {
 			t.Errorf("%q: got %v, want %v", failure, err, want)
+		}
+	}
+}
+
+// Only a start can let etcd serve older data than a directory has.
+func TestRefusedStartLosesNothing(t *testing.T) {
+	t.Parallel()
+	for refusal, loses := range map[string]bool{"": true, "masked": false} {
+		r := choose(t, topologytest.Situation(t, 1, "cp1 stopped, cp1 no kubelet, cp1 at a lower revision, cp1 moved away, no API"))
+		r.preview(t.Context(), previewing{previews: []nodefix.Preview{{Error: refusal}}})
+		if got := r.Consents(); slices.Contains(got, Loss) != loses {
+			t.Errorf("with the refusal %q, the risks are %v", refusal, got)
 		}
 	}
 }

@@ -95,8 +95,12 @@ func (r *Remedy) newerThan(kept data) []SetAside {
 // Consents returns all risks of the remedy. Its actions need their previews for that, and a restore its source.
 func (r *Remedy) Consents() []Risk {
 	all := Remedy{Risks: append([]Risk{}, r.Risks...)}
-	if r.Source != nil {
+	switch {
+	case r.Source != nil:
 		all.Risks = append([]Risk{}, r.sourceRisks...)
+	case r.Kind == Act: // the nodes may have refused some actions since the survey
+		all.Risks = []Risk{}
+		all.addRisks(r.Effect.SetAside)
 	}
 
 	for _, a := range r.Actions {

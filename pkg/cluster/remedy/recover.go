@@ -97,7 +97,7 @@ type Report struct {
 	Check    *proof.Report
 
 	Last   *Remedy         // of the last survey; nil if there was none
-	Review *Remedy         // of a survey after a verified restore; may be nil
+	Review *Remedy         // of a survey after a verified restore or removal; may be nil
 	Choice topology.Choice // with the nodes that the user has given up, or whose members were removed
 
 	Tried      []decision.Step // that were taken or refused
@@ -185,7 +185,6 @@ func (r *recovery) isNew(next *Remedy) bool {
 
 // apply shows a remedy, and carries it out.
 func (r *recovery) apply(ctx context.Context, chosen *Remedy) error {
-
 	carryOut := r.runProcedure
 	if chosen.Kind == Act {
 		carryOut = r.act

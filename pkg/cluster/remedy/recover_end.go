@@ -32,6 +32,10 @@ func (r *recovery) end(ctx context.Context, last *Remedy) error {
 		return err
 	}
 	r.report.Outcome = Recovered
+	if r.report.Removed {
+		isForgotten := func(name string) bool { return !slices.Contains(r.report.Choice.Exclude, name) }
+		r.review(ctx, topology.Choice{Exclude: slices.DeleteFunc(slices.Clone(r.Choice.Exclude), isForgotten)})
+	}
 	return nil
 }
 
@@ -68,8 +72,16 @@ func (r *recovery) reviewRestore(ctx context.Context) {
 	}
 	r.report.Choice.Exclude = slices.DeleteFunc(slices.Clone(r.report.Choice.Exclude), wasOnlyAdded)
 
-	var err error
-	if r.report.Review, err = r.await(ctx, fleet.SurveyRequest{}, 0, func(*Remedy) bool { return true }); err != nil {
-		r.user.Warn("warning: it is not known whether the restored cluster has other problems: " + err.Error())
+	r.review(ctx, r.report.Choice)
+}
+
+// review finds the problems that remain after a success, as status would report them with these flags.
+func (r *recovery) review(ctx context.Context, choice topology.Choice) {
+	defer r.user.Waiting("the nodes to report their state")()
+	plane, err := r.cluster.Survey(ctx, fleet.SurveyRequest{Choice: choice, Backup: r.Backup})
+	if err != nil {
+		r.user.Warn("warning: it is not known whether the cluster has other problems: " + err.Error())
+		return
 	}
+	r.report.Review = Choose(plane, false)
 }

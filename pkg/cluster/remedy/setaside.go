@@ -158,7 +158,6 @@ func (r *Remedy) compareRejoining() {
 		}
 		r.Effect.SetAside = append(r.Effect.SetAside, setAside(served, others)...)
 	}
-
 }
 
 func (r *Remedy) addRisks(all []SetAside) {

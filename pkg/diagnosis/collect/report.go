@@ -58,6 +58,7 @@ func NewReport(f *node.Facts, evidence []revision.Evidence) topology.Report {
 		Reset:        f.Reset,
 		Busy:         f.Runs.Busy,
 		PortHolder:   f.PortHolder,
+		GoneFiles:    f.GoneFiles,
 		Failure:      f.Failure,
 		Repairs:      f.Repairs,
 		Events:       eventsOf(f),

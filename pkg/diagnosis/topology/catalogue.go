@@ -68,6 +68,7 @@ func catalogue() []condition {
 		{name: "the etcd for events is down", minor: (*Report).eventsDown},
 		{name: "a component is down", minor: (*Report).componentsDown},
 		{name: "certificates are invalid", minor: (*Report).badCertificates},
+		{name: "a file in the flags of a component is gone", minor: (*Report).noRestart},
 		{name: "a controller has an old certificate", minor: (*Report).unrestarted},
 		{name: "the database is nearly full", etcd: true, minor: (*Report).nearlyFull},
 		{name: "the disk is full", etcd: true, minor: (*Report).diskFull},

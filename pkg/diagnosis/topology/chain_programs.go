@@ -75,6 +75,8 @@ func (p program) stepsFor(why cause) []step {
 	by := p.runner(p.name)
 	var restart decision.Action = decision.RestartKubelet{}
 	switch {
+	case p.hasKnownError(why):
+		return append(p.fix(), lookAgain())
 	case p.needsTime(why):
 		return []step{watch()}
 	case why == manifestUnusable:

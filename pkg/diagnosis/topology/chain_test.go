@@ -97,29 +97,34 @@ func TestFirstBrokenLink(t *testing.T) {
 		},
 		"a stopped etcd for events": {
 			changes{noEtcd, withEvents("exited", true), links(symptom.Link{URL: own}, failsAt(events, "/events"))},
-			"etcd-events is not running", decision.StartUnit{Unit: "etcd-events.service"},
+			"etcd-events is not running",
+			decision.StartUnit{Unit: "etcd-events.service"},
 		},
 		"events without data": {
 			changes{noEtcd, withEvents("exited", false), links(symptom.Link{URL: own}, failsAt(events, "/events"))},
-			"the etcd for events has no data", decision.ReplaceEvents{},
+			"the etcd for events has no data",
+			decision.ReplaceEvents{},
 		},
 		"events with lost writes": {
 			changes{noEtcd, withEvents("exited", true), links(symptom.Link{URL: own}, failsAt(events, "/events")), func(r *topology.Report) {
 				r.Events.Container.LastWords = "panic: tocommit(9) is out of range"
 			}},
-			"cannot continue with its data", decision.ReplaceEvents{},
+			"cannot continue with its data",
+			decision.ReplaceEvents{},
 		},
 		"events without a log": {
 			changes{noEtcd, withEvents("exited", true), links(symptom.Link{URL: own}, failsAt(events, "/events")), func(r *topology.Report) {
 				r.Events.Container.Restarts, r.Events.Container.ExitCode = 3, 2
 			}},
-			"etcd-events is crash-looping: exit code 2", decision.ReplaceEvents{},
+			"etcd-events is crash-looping: exit code 2",
+			decision.ReplaceEvents{},
 		},
 		"events without a vote": {
 			changes{noEtcd, withEvents("running", true), links(symptom.Link{URL: own}, failsAt(events, "/events")), func(r *topology.Report) {
 				r.Events.Link = symptom.Link{ClusterID: "e1", Learner: true, Error: "it has no leader"}
 			}},
-			"has no vote", decision.ReplaceEvents{},
+			"has no vote",
+			decision.ReplaceEvents{},
 		},
 		"events that hang": {
 			changes{noEtcd, withEvents("running", true), links(symptom.Link{URL: own}, failsAt(events, "/events")), func(r *topology.Report) {
@@ -138,21 +143,23 @@ func TestFirstBrokenLink(t *testing.T) {
 			"unknown authority", setFlag("etcd-servers", own),
 		},
 		"etcd is back":   {changes{noEtcd, links(symptom.Link{URL: own})}, "has not recovered yet", decision.RestartKubelet{}},
-		"a typo":         {changes{exits(1, "Error: unknown flag: --audit", symptom.ProgramFailure{})}, "unknown flag: --audit", decision.Manual{}},
+		"a typo":         {changes{exits(1, "Error: unknown flag: --audit", symptom.ProgramFailure{})}, "has no flag --audit", decision.Manual{}},
 		"no volume":      {changes{exits(1, "open /etc/a: no such file", symptom.ProgramFailure{NotMounted: []string{"/etc/a"}})}, "/etc/a, which is in no volume", decision.Manual{}},
 		"a wrong probe":  {changes{exits(137, "", symptom.ProgramFailure{WrongProbe: "its probe asks port 1"})}, "because its probe asks port 1", decision.Manual{}},
 		"a damaged file": {changes{exits(139, "", symptom.ProgramFailure{})}, "SIGSEGV", decision.PullImage{Component: server}},
 		"no kubelet":     {changes{noEtcd, topologytest.NoKubelet}, "the kubelet is not running", decision.StartKubelet{}},
 		"swap": {
 			changes{noEtcd, topologytest.NoKubelet, func(r *topology.Report) { r.Failure.KubeletErrors = []string{"running with swap on is not supported"} }},
-			"swap is on", decision.DisableSwap{},
+			"swap is on",
+			decision.DisableSwap{},
 		},
 		"no load balancer": {
 			changes{func(r *topology.Report) {
 				r.APIServer.Ready = new(true)
 				r.APIServer.Endpoint = &symptom.Endpoint{URL: "https://10.0.0.100:8443", Error: "refused", Balancers: []string{"haproxy.service"}}
 			}},
-			"haproxy.service is not running", decision.StartUnit{Unit: "haproxy.service"},
+			"haproxy.service is not running",
+			decision.StartUnit{Unit: "haproxy.service"},
 		},
 	} {
 		input := silent("cp1")

@@ -236,6 +236,9 @@ func (c *ControlPlane) askOverSSH(nodes []*Node) (a advice) {
 
 // wipedClause says why a node has to join with kubeadm.
 func (n *Node) wipedClause() string {
+	if n.wasOnlyAdded() {
+		return n.Name + " has no control plane: its member was added, and never started"
+	}
 	if n.Report.stripped() {
 		return n.Name + " has lost its files in " + nodesetup.KubernetesDir
 	}

@@ -3,6 +3,7 @@ package topology_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
@@ -29,5 +30,18 @@ func TestOnlyNewMachines(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// The name for ssh need not be known to the cluster.
+func TestNewMachineIsItsMember(t *testing.T) {
+	t.Parallel()
+	in := topologytest.Situation(t, 2, "cp1 leaderless, cp2 never started, no API")
+	in.Answers[0].Host = "cp1"
+	in.Answers = append(in.Answers, topology.Answer{Host: "new", Address: "10.0.0.2", Err: topology.ErrBare})
+
+	c := newPlane(t, in, topology.Choice{})
+	if excluded, _ := c.ToLeaveOut(); len(excluded) != 1 || strings.Contains(allAdvice(c), "reinstalled") {
+		t.Errorf("it leaves out %q: %s", excluded, allAdvice(c))
 	}
 }

@@ -40,6 +40,10 @@ func (j nodeJudge) managed() (Advice, bool) {
 		return advise(StateUnknown, fmt.Sprintf("%s stores its objects in %s here, not in etcd, so there is no snapshot to save. To back up that database, see %s", d.Name, j.Layout.Database, d.Backup()))
 	case j.Health.Serves:
 		return advise(StateHealthy, fmt.Sprintf("%s manages etcd here, and etcd is healthy. To restore it, see %s", d.Name, d.Docs), do(decision.Save{}))
+	case !j.Data.InUse && (j.Data.ConsistentIndex > 0 || j.Data.Remains != nil):
+		text := fmt.Sprintf("%s manages etcd here, and etcd is down%s. save can salvage its data in %s. To restore that snapshot, or one of its own, see %s",
+			d.Name, because(j.Data.DatabaseError), j.Data.Path, d.Docs)
+		return advise(StateDown, text, do(decision.Save{}))
 	case d.Save == "":
 		return advise(StateUnknown, fmt.Sprintf("%s manages etcd here, and this program cannot query etcd: %s. See %s", d.Name, j.whyNot(), d.Docs))
 	}

@@ -5,16 +5,19 @@ package topology_test
 import (
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/collect"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/host/layout"
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/test/support/etcdtest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/nodetest"
+	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
 
 // harmful matches commands that stop, move, remove, reset or replace something.
@@ -141,5 +144,15 @@ func TestNoHarm(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The commands of a distribution need its running server.
+func TestStoppedDistributionIsSalvaged(t *testing.T) {
+	t.Parallel()
+	in := topologytest.Situation(t, 1, "cp1 bad page, no API")
+	in.Answers[0].Report.Layout = &layout.Layout{Name: "k3s"}
+	if v := verdictOf(newPlane(t, in, topology.Choice{})); v.State != topology.StateDown || !slices.Equal(words(v.Steps), []string{"save cp1"}) {
+		t.Errorf("%s: %s: %q", v.State, v.Message, words(v.Steps))
 	}
 }

@@ -83,6 +83,17 @@ func (r *Report) noNextStart() []problem {
 	return onNode("its etcd runs without a manifest, and the kubelet will not start it again: "+r.Etcd.Error, command)
 }
 
+// noRestart returns a problem for each component that runs, although a file in its flags is gone.
+func (r *Report) noRestart() (all []problem) {
+	if len(r.badCertificates()) > 0 { // that problem has a repair
+		return nil
+	}
+	for _, gone := range r.GoneFiles {
+		all = append(all, fixedBy(gone.Words(), append(r.program(gone.Component).putBack(gone.Path), lookAgain())...))
+	}
+	return all
+}
+
 // otherNextTime returns a problem if a systemd unit will start etcd with another data directory than the
 // running one uses. A kubelet restarts etcd as soon as its manifest changes.
 func (r *Report) otherNextTime() []problem {
@@ -156,7 +167,7 @@ func (r *Report) runtimeDown() []problem {
 		return []problem{brokenLink(r.causeClause(runtimeStopped), r.startKubelet()...)}
 	}
 
-	status := "systemctl status " + nodesetup.RuntimeUnit(r.Runtime.Endpoint)
+	status := "systemctl status " + r.runtimeUnit()
 	all := onNode("the containers cannot be listed: "+r.Runtime.Error, status)
 	all[0].alone = slices.Contains([]cause{runtimeMasked, runtimeCrashing, runtimeSilent}, r.whyNoPods())        // kubeletDown names the cause
 	if unit := r.failure().Runtime; unit != nil && strings.HasPrefix(unit.State, "active") && !unit.Restarting { // it hangs

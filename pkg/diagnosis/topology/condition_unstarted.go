@@ -11,12 +11,18 @@ import (
 // unstarted reports whether a member was added and its etcd was never started. A started member
 // publishes its name.
 func (c *ControlPlane) unstarted(n *Node) bool {
-	nameless := n.Member != nil && n.Member.ID != "" && n.Member.Name == ""
-	return n.State == NotAsked && nameless && c.storesNames()
+	return n.State == NotAsked && n.wasOnlyAdded() && c.storesNames()
+}
+
+// wasOnlyAdded reports whether the node's member has no name, which etcd publishes at its first start.
+func (n *Node) wasOnlyAdded() bool {
+	return n.Member != nil && n.Member.ID != "" && n.Member.Name == ""
 }
 
 // Unstarted reports whether a member was added and its etcd was never started, so that it has no data.
-func (c *ControlPlane) Unstarted(n *Node) bool { return c.unstarted(n) }
+func (c *ControlPlane) Unstarted(n *Node) bool {
+	return c.unstarted(n) || n.State == Bare && n.wasOnlyAdded()
+}
 
 // neverStarted returns the voters that were added and never started, unless the user has excluded them.
 func (c *ControlPlane) neverStarted() []*Node {

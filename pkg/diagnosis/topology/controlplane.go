@@ -62,6 +62,7 @@ type Node struct {
 	Error    string  `json:"error,omitempty"`  // why there is no report
 	Report   *Report `json:"report,omitempty"` // sent by the node
 
+	address string // see Answer.Address
 	bare    bool   // it answers, and has no files of kubeadm
 	podless bool   // it does not start helper pods
 	silent  bool   // nothing answers at its address
@@ -94,7 +95,7 @@ func New(input Input, choice Choice) (*ControlPlane, error) {
 	}
 
 	for _, a := range input.Answers {
-		n := Node{Host: a.Host, Report: a.Report, runs: a.Runs}
+		n := Node{Host: a.Host, Report: a.Report, address: a.Address, runs: a.Runs}
 		if a.Err != nil {
 			n.Error = a.Err.Error()
 			n.bare = errors.Is(a.Err, ErrBare)

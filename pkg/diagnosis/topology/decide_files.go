@@ -25,7 +25,6 @@ func (c *ControlPlane) withRepair(n *Node, p problem) problem {
 // after them remain for the case that a node refuses. It adds none while members have different data, because a member that
 // starts can lose the only copy of some writes.
 func (c *ControlPlane) repairFiles(d decision.Decision) decision.Decision {
-
 	stopsEtcd := func(s step) bool { return s.Do.Traits().Etcd == decision.StopsEtcd }
 	comesFirst := d.Procedure() != nil || d.Has(stopsEtcd, decision.Is[decision.SetDataDir], decision.Is[decision.ChangeAddress], decision.Is[decision.RenewCertificates])
 	isBroken := d.State == StateDown || d.State == StateDegraded

@@ -88,7 +88,7 @@ func (r *Report) startKubeletByHand() []step {
 	case r.whyNoPods().needsFix():
 		return r.fixKubelet()
 	case r.Runtime.Error != "":
-		return commands("systemctl restart "+nodesetup.RuntimeUnit(r.Runtime.Endpoint), r.kubeletStart())
+		return commands("systemctl restart "+r.runtimeUnit(), r.kubeletStart())
 	}
 	return commands(r.kubeletStart())
 }

@@ -135,7 +135,7 @@ func (c *ControlPlane) fromManifests() (list []Member) {
 // join assigns members to nodes. A member without a node gets a Node of its own.
 func (c *ControlPlane) join(list []Member) {
 	joined := make([]bool, len(list))
-	for _, match := range []func(*Node, Member) bool{byFlags, c.byID, byName, byURL, byHost, c.byAddress} {
+	for _, match := range []func(*Node, Member) bool{byFlags, c.byID, byName, byURL, byHost, c.byAddress, byLogin} {
 		for i := range list {
 			m := &list[i]
 			if joined[i] {
@@ -317,6 +317,12 @@ func (c *ControlPlane) byAddress(n *Node, m Member) bool {
 	return n.Report == nil && c.Kubernetes != nil && slices.ContainsFunc(c.Kubernetes.Nodes, func(kn KubeNode) bool {
 		return kn.Name == n.Host && slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(kn.Addresses, notation.HostOf(u)) })
 	})
+}
+
+// byLogin compares a machine without a control plane, whose only known address is that of the login.
+func byLogin(n *Node, m Member) bool {
+	isThere := func(u string) bool { return notation.HostOf(u) == n.address }
+	return n.bare && n.address != "" && !onLoopback(m.PeerURLs) && slices.ContainsFunc(m.PeerURLs, isThere)
 }
 
 // hosts returns the addresses in the node's manifest, or else the addresses of its member.

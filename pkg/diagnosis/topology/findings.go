@@ -201,6 +201,8 @@ func (c *ControlPlane) findReset(n *Node) bool {
 	case c.onOwnHost(n) && n.wiped():
 		c.block(n, NodeWithout, n.Name+" was reinstalled or reset: it has no etcd",
 			"install etcd there again"+c.orWithout("; or ", n))
+	case n.State == Bare && n.wasOnlyAdded():
+		c.block(n, NodeUnreachable, n.wipedClause(), "remove its member, and join it with kubeadm"+c.orWithout("; or ", n))
 	case n.State == Bare:
 		c.block(n, NodeUnreachable, fmt.Sprintf("%s was reinstalled: %s", n.Name, n.why()),
 			"remove its member, and join it with kubeadm"+c.orWithout("; or ", n))

@@ -33,10 +33,11 @@ type Input struct {
 
 // Answer is the answer of one node.
 type Answer struct {
-	Host   string  // name in the transport
-	Report *Report // nil if Err is set
-	Runs   []Run   // only unfinished ones
-	Err    error   // why there is no report
+	Host    string  // name in the transport
+	Address string  // at which the transport has reached it; "" if that is not known
+	Report  *Report // nil if Err is set
+	Runs    []Run   // only unfinished ones
+	Err     error   // why there is no report
 }
 
 // Run is an unfinished restore on a node.

@@ -52,6 +52,8 @@ type Report struct {
 
 	Events *Events `json:"eventsEtcd,omitempty"` // absent if the node has no etcd for events
 
+	GoneFiles []symptom.GoneFile `json:"goneFiles,omitempty"` // that running components need for their next start
+
 	PortHolder string `json:"portHolder,omitempty"` // which other etcd listens at an address of the stopped member
 
 	Failure *symptom.Failure `json:"failure,omitempty"` // absent on a healthy node

@@ -3,6 +3,7 @@ package topology
 import (
 	"cmp"
 	"path"
+	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
@@ -14,6 +15,10 @@ func (r *Report) causeClause(k cause) string { return r.etcdProgram().clause(k) 
 
 // clause describes a cause of the component.
 func (p program) clause(k cause) string {
+	if found, known := p.knownError(k); known {
+		return found.clause()
+	}
+
 	r, f, own := p.Report, p.failure(), p.facts()
 	switch k {
 	case diskIsFull:
@@ -120,7 +125,11 @@ func stoppedClauses(stopped []*Node) []string {
 
 // fixKubelet returns the steps after which a kubelet runs that a start alone would not bring back.
 func (r *Report) fixKubelet() []step {
-	runtime := nodesetup.RuntimeUnit(r.Runtime.Endpoint)
+	if found, known := r.etcdProgram().knownError(r.whyNoPods()); known {
+		return found.repair(found)
+	}
+
+	runtime := r.runtimeUnit()
 	switch r.whyNoPods() {
 	case runtimeMasked:
 		return fixThen("", "", "systemctl unmask "+runtime)
@@ -128,7 +137,7 @@ func (r *Report) fixKubelet() []step {
 		return fixThen("journalctl -n 50 -u "+runtime, "fix the error of "+runtime, reloadUnits, "systemctl restart "+runtime, restartKubelet)
 	case runtimeSilent:
 		const fix = "enable the runtime's CRI plugin (containerd: disabled_plugins), or correct the kubelet's containerRuntimeEndpoint"
-		return fixThen("journalctl -n 50 -u "+runtime, fix, "systemctl restart "+runtime, restartKubelet)
+		return fixThen("journalctl -n 50 -u "+runtime, fix, r.restartRuntime()...)
 	case swapIsOn:
 		return fixThen("swapon --show", "turn swap off, also for the next boot", restartKubelet)
 	case kubeletMasked:
@@ -137,8 +146,25 @@ func (r *Report) fixKubelet() []step {
 	return fixThen(kubeletLog, "fix the kubelet's error", reloadUnits, restartKubelet)
 }
 
+// runtimeUnit returns the unit of the container runtime that does not work.
+func (r *Report) runtimeUnit() string {
+	if unit := r.failure().Runtime; unit != nil {
+		return strings.TrimSuffix(unit.Name, ".service")
+	}
+	return nodesetup.RuntimeUnit(r.Runtime.Endpoint)
+}
+
+// restartRuntime returns the commands that start the container runtime after a fix.
+func (r *Report) restartRuntime() []string {
+	return []string{"systemctl restart " + r.runtimeUnit(), restartKubelet}
+}
+
 // fix returns the steps after which a component runs whose starts fail.
 func (p program) fix() []step {
+	if found, known := p.knownError(p.whyDown()); known {
+		return found.repair(found)
+	}
+
 	own := p.facts()
 	switch p.whyDown() {
 	case unitMasked:
@@ -157,8 +183,7 @@ func (p program) fix() []step {
 	case portInUse:
 		return fixThen("ss -ltnp", "stop that program, or move it to another port", p.retry()...)
 	case fileMissing:
-		file := p.missedFile()
-		return fixThen("ls -la "+hint.Path(path.Dir(file)), "put "+path.Base(file)+" back, or correct its flag in "+p.settings(), p.retry()...)
+		return p.putBack(p.missedFile(), p.retry()...)
 	case fileNotMounted:
 		return p.edit("add a hostPath volume and a volumeMount for " + own.NotMounted[0])
 	case memberRemoved:
@@ -181,6 +206,11 @@ func (p program) fix() []step {
 		return fixThen(kubeletLog, "fix the kubelet's error", restartKubelet)
 	}
 	return fixThen(p.logs(p.name), "fix "+p.name+"'s error (its flags are in "+p.settings()+")", p.retry()...)
+}
+
+// putBack returns the steps for a missing file in the flags of the component.
+func (p program) putBack(file string, then ...string) []step {
+	return fixThen("ls -la "+hint.Path(path.Dir(file)), "put "+path.Base(file)+" back, or correct its flag in "+p.settings(), then...)
 }
 
 // edit returns the steps that change a setting of the component.

@@ -60,6 +60,8 @@ type Facts struct {
 	Unmounted []disk.Mount // file systems that are configured for directories of the control plane, but not mounted
 	Reset     bool         // kubeadm reset was run, so at most etcd's data is left
 
+	GoneFiles []symptom.GoneFile // that running components need for their next start
+
 	PortHolder string // which other etcd listens at an address of the stopped member; "" if none is known
 
 	Failure *symptom.Failure // nil if the kubelet and all components work; needs Config.CheckData

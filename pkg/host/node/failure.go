@@ -52,7 +52,11 @@ func (l *inspector) failure(ctx context.Context) *symptom.Failure {
 			found.Programs = task.Map(failing, func(name string) symptom.ProgramFailure { return l.programFailure(ctx, name) })
 		})
 		parts.Go(func() { found.UnreachedPeers = l.unreachedPeers(ctx) })
-		parts.Go(func() { found.ServerErrors = l.serverErrors() })
+		parts.Go(func() {
+			log := l.unreadyServerLog()
+			found.ServerErrors = service.APIServerErrors(log)
+			found.StoredWith = f.storedWith(ctx, log)
+		})
 		parts.Go(func() { found.PortHolders = l.portHolders() })
 	}
 	parts.Wait()
@@ -119,8 +123,8 @@ func (l *inspector) hasLeftover() bool {
 	return slices.ContainsFunc(writers, func(p service.Process) bool { return p.Runs(nodesetup.EtcdComponent) && p.StartedBefore(ended) })
 }
 
-// serverErrors returns the last errors of an API server in a static pod that runs, and is not ready.
-func (l *inspector) serverErrors() []string {
+// unreadyServerLog returns the end of the log of an API server in a static pod that runs, and is not ready.
+func (l *inspector) unreadyServerLog() []string {
 	f := l.facts
 	file, _, _ := f.Component(apiServer) // without a manifest, it has no containers
 	all := f.containers(file, apiServer)
@@ -128,7 +132,7 @@ func (l *inspector) serverErrors() []string {
 	if !unready || len(all) == 0 || all[0].State != cri.Running || all[0].Log == "" {
 		return nil
 	}
-	return service.APIServerErrors(service.ContainerLog(l.node.Path(all[0].Log)))
+	return service.ContainerLog(l.node.Path(all[0].Log))
 }
 
 // containers returns the containers of a component, newest first. It omits those that have ended before the manifest was

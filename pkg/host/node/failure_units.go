@@ -70,12 +70,21 @@ func (l *inspector) addRuntimeFailure(ctx context.Context, found *symptom.Failur
 		return
 	}
 
-	name := nodesetup.RuntimeUnit(f.Runtime.Endpoint)
-	s := l.service(ctx, name+".service")
+	s := l.failingRuntime(ctx)
 	found.Runtime = s.describe(f.Time, false)
 	if found.Runtime != nil && found.Runtime.Restarting {
-		found.RuntimeErrors = service.LogErrors(l.lastRun(ctx, s, name))
+		found.RuntimeErrors = service.LogErrors(l.lastRun(ctx, s, strings.TrimSuffix(s.Name, ".service")))
 	}
+}
+
+// failingRuntime returns the first service of the container runtime that is not active, or else the one with the endpoint.
+func (l *inspector) failingRuntime(ctx context.Context) (s *unitWithStatus) {
+	for _, name := range service.RuntimeUnits(ctx, l.node.Root, l.facts.Runtime.Endpoint) {
+		if s = l.service(ctx, name); s.status.Active != "active" {
+			break
+		}
+	}
+	return s
 }
 
 // addKubeletFailure adds the state and the errors of the kubelet. It returns the files without which the kubelet does not

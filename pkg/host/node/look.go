@@ -53,6 +53,7 @@ func Look(ctx context.Context, cfg Config) *Facts {
 	} else {
 		l.inspect(ctx)
 		l.spareNamed(ctx)
+		l.facts.GoneFiles = l.goneFiles()
 	}
 	l.facts.Data.CheckErr = l.checkData(ctx)
 	l.facts.Data.Remains = l.remains(ctx)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 )
 
 // rank is how likely an entry of a log explains a failure.
@@ -66,16 +67,24 @@ func best(entries []entry, lowest rank, maxAge time.Duration) (texts []string) {
 }
 
 // AbridgeError returns a message on one line, with at most width characters. It omits the middle, because the beginning of an
-// error names the operation, and its end the cause.
+// error names the operation, and its end the cause. It omits whole words if it can, so that names and IDs stay complete.
 func AbridgeError(message string, width int) string {
-	text := []rune(strings.Join(strings.Fields(message), " "))
+	words := strings.Fields(message)
+	text := []rune(strings.Join(words, " "))
 	if len(text) <= width {
 		return string(text)
 	}
 
-	head := width / 2
-	tail := width - head - len([]rune(gap))
-	return string(text[:head]) + gap + string(text[len(text)-tail:])
+	room := width - utf8.RuneCountInString(gap)
+	tailLength := max(room/2, utf8.RuneCountInString(words[len(words)-1]))
+	if tailLength > room {
+		return string(text[:room-room/2]) + gap + string(text[len(text)-room/2:])
+	}
+
+	_, tail, _ := strings.Cut(string(text[len(text)-tailLength-1:]), " ")
+	head := string(text[:room-utf8.RuneCountInString(tail)+1])
+	head = head[:max(0, strings.LastIndex(head, " "))]
+	return strings.TrimSpace(strings.TrimSuffix(head, " …") + gap + strings.TrimPrefix(tail, "… "))
 }
 
 const gap = " … "

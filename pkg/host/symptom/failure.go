@@ -19,6 +19,8 @@ type Failure struct {
 	ServerErrors  []string `json:"apiServerErrors,omitempty"` // of an API server that runs, and is not ready
 	RuntimeErrors []string `json:"runtimeErrors,omitempty"`   // of a container runtime that ends after each start
 
+	StoredWith string `json:"storedWith,omitempty"` // the provider of an object that the API server cannot decrypt; identity if it is not encrypted
+
 	Kubelet *FailedUnit `json:"kubelet,omitempty"` // absent if it is not known
 	Runtime *FailedUnit `json:"runtime,omitempty"` // absent if it answers, and if it is not known
 	Etcd    *FailedUnit `json:"etcd,omitempty"`    // absent for a pod, and if it is not known
@@ -50,6 +52,9 @@ type Failure struct {
 	ConfiguredImage *nodesetup.Image  `json:"configuredImage,omitempty"`
 	ConfiguredFlags map[string]string `json:"configuredFlags,omitempty"`
 }
+
+// Unencrypted is the value of Failure.StoredWith for an object without encryption.
+const Unencrypted = "identity"
 
 // ProgramFailure is what a node knows about a component that does not work.
 type ProgramFailure struct {

@@ -26,7 +26,8 @@ func TestMain(m *testing.M) {
 func TestFixOfEmptyMachine(t *testing.T) {
 	t.Parallel()
 	kit.NeedOwnNetwork(t)
-	for input, want := range map[string]error{`{"Tasks": [{}]}`: nodeapi.ErrNoNode, `{"Tasks": [{}], "Apply": true}`: transport.ErrRequest} {
+	const tasks = `{"Tasks": [{"Action": "start kubelet", "Args": {}}]`
+	for input, want := range map[string]error{tasks + "}": nodeapi.ErrNoNode, tasks + `, "Apply": true}`: transport.ErrRequest} {
 		work, err := Server{RootFS: t.TempDir()}.Accept("fix", []byte(input))
 		kit.Must(t, err)
 		if _, err := work(t.Context()); !errors.Is(err, want) {

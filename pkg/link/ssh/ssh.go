@@ -83,6 +83,9 @@ func CheckHost(host string) error {
 // Name implements transport.Node.
 func (n *Node) Name() string { return NameOf(n.cfg.Host) }
 
+// Address returns the HostName of the ssh configuration, or "" before the first login.
+func (n *Node) Address() string { return n.link.settings()["hostname"] }
+
 // NameOf returns the name of the node for a host: the host without the user. It includes
 // the port of an ssh:// URL, unless that is 22, because several nodes may share an address
 // that forwards ports.

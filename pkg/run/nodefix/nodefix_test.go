@@ -52,7 +52,7 @@ func TestNoActionOnDistributions(t *testing.T) {
 	t.Parallel()
 	report := topologytest.Situation(t, 3, "cp3 stopped, cp3 no kubelet").Answers[2].Report
 	report.Layout = &layout.Layout{Name: "RKE2"}
-	for _, a := range Actions() {
+	for _, a := range allActions() {
 		if err := report.CheckFix(a); err == nil || !strings.Contains(err.Error(), "RKE2 manages") {
 			t.Errorf("%T: %v", a, err)
 		}
@@ -72,7 +72,7 @@ func TestNoStartWithoutDisk(t *testing.T) {
 		decision.RevertManifest{Component: "etcd"},
 	}
 	report := topologytest.Situation(t, 1, "cp1 stopped, cp1 no kubelet").Answers[0].Report
-	for _, a := range Actions() {
+	for _, a := range allActions() {
 		if report.MayStartEtcd(a) {
 			starts = append(starts, a)
 		}
@@ -101,7 +101,7 @@ func TestNoStartWithoutDisk(t *testing.T) {
 // A task arrives on the node with the type and the arguments of its action.
 func TestTaskTravels(t *testing.T) {
 	t.Parallel()
-	for _, a := range append(Actions(), decision.SetFlag{Component: "etcd", Name: "a", Value: "b"}, Preflight{Ignore: []string{"all"}}) {
+	for _, a := range append(allActions(), decision.SetFlag{Component: "etcd", Name: "a", Value: "b"}, Preflight{Ignore: []string{"all"}}) {
 		sent := Task{Do: a, Digest: "1", AcceptsLoss: true, Circumstances: Circumstances{MustBeDown: true}}
 		text, err := json.Marshal(sent)
 		var received Task
@@ -133,4 +133,12 @@ func TestRisksFollowFromEffect(t *testing.T) {
 			t.Errorf("%s: got %q", name, got)
 		}
 	}
+}
+
+// allActions returns the zero value of each action that nodes carry out.
+func allActions() (all []decision.Action) {
+	for _, r := range table() {
+		all = append(all, r.zero)
+	}
+	return all
 }

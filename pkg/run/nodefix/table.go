@@ -96,11 +96,3 @@ func rowNamed(name string) (row, error) {
 	}
 	return rows[at], nil
 }
-
-// Actions returns the zero value of each action that nodes carry out.
-func Actions() (all []decision.Action) {
-	for _, r := range table() {
-		all = append(all, r.zero)
-	}
-	return all
-}

@@ -11,7 +11,7 @@ import (
 func TestEachActionHasRow(t *testing.T) {
 	t.Parallel()
 	rows := actions.Table()
-	for _, a := range Actions() {
+	for _, a := range allActions() {
 		if !slices.ContainsFunc(rows, func(r actions.Row) bool { return r.Do.Traits().Name == a.Traits().Name && !r.ByRecover }) {
 			t.Errorf("the action %T has no row in test/e2e/actions", a)
 		}

@@ -134,11 +134,7 @@ func await(ctx context.Context, check func(context.Context) error) error {
 // planRuntime starts the container runtime, or restarts it if it does not answer. Its containers keep running.
 func planRuntime(ctx context.Context, n *Node, a decision.StartRuntime) (*Plan, error) {
 	endpoint := n.Runtime.Endpoint
-	name := nodesetup.RuntimeUnit(endpoint) + ".service"
-	p, err := n.planUnit(ctx, name)
-	if err == nil && p.State == running && n.Runtime.Err != nil {
-		p, err = n.planUnitRestart(ctx, name, etcdGrace)
-	}
+	p, err := n.planRuntimeUnits(ctx, service.RuntimeUnits(ctx, "", endpoint))
 	if err != nil {
 		return nil, err
 	}
@@ -168,6 +164,28 @@ func planRuntime(ctx context.Context, n *Node, a decision.StartRuntime) (*Plan, 
 			return err
 		})
 	}), nil
+}
+
+// planRuntimeUnits starts the services of the container runtime. It restarts the last one if that runs, and does not answer.
+func (n *Node) planRuntimeUnits(ctx context.Context, names []string) (*Plan, error) {
+	own := names[len(names)-1]
+	p, err := n.planUnit(ctx, own)
+	if err == nil && p.State == running && n.Runtime.Err != nil {
+		p, err = n.planUnitRestart(ctx, own, etcdGrace)
+	}
+	if err != nil || len(names) == 1 {
+		return p, err
+	}
+
+	docker, err := n.planUnit(ctx, names[0])
+	if err != nil || docker.State == running {
+		return p, err
+	}
+
+	docker.Does += ", and " + p.Does
+	docker.Effect = docker.with(p.Changes...)
+	docker.Programs = append(docker.Programs, p.Programs...)
+	return docker.then(func(ctx context.Context) error { return p.Do(ctx, "") }), nil
 }
 
 // kubeletWorks reports whether the kubelet runs, and is healthy.

@@ -67,6 +67,7 @@ func Evaluate(facts []Facts, scope Scope) *Report {
 		{"Controllers", e.hasServers, e.controllers},
 		{"Nodes", e.hasServers, e.nodes},
 		{"DataDir", e.hasServers && e.hasEtcds, e.dataDir},
+		{"NextStart", slices.ContainsFunc(e.facts, func(f Facts) bool { return len(f.GoneFiles) > 0 }), e.nextStart},
 		{"Leftovers", true, e.leftovers},
 	} {
 		if !c.applies {
@@ -217,6 +218,16 @@ func (e *evaluation) alarms(f *finding) {
 		}
 		f.see("%s none", n.Node)
 	}
+}
+
+// nextStart fails for each component that only runs because it has read a file before that was removed.
+func (e *evaluation) nextStart(f *finding) {
+	for _, n := range e.facts {
+		for _, gone := range n.GoneFiles {
+			f.fail("%s: %s", n.Node, gone.Words())
+		}
+	}
+	f.next = e.next()
 }
 
 // answering returns the nodes whose etcd answers. The check Leader reports the other nodes.

@@ -8,6 +8,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/host/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/host/layout"
+	"github.com/etcd-restore/etcd-restore/pkg/host/symptom"
 )
 
 // Facts contains the facts about one node. They are sent as JSON. If an error field is set, the fields
@@ -35,6 +36,8 @@ type Facts struct {
 	Controllers []controller `json:"controllers,omitempty"` // absent without an API server
 
 	Setup *nodesetup.Setup `json:"setup,omitempty"` // for the commands in hints; absent without an API server
+
+	GoneFiles []symptom.GoneFile `json:"goneFiles,omitempty"` // that running components need for their next start
 
 	ForceNewCluster bool `json:"forceNewCluster,omitempty"` // the settings of etcd have --force-new-cluster
 }

@@ -61,7 +61,7 @@ func Gather(ctx context.Context, r Request) (Facts, error) {
 	f := Facts{
 		Node: cmp.Or(name, r.Facts.Hostname), Time: time.Now().UTC(),
 		API: emptyAPI(), Hashes: []Hash{}, Open: []string{},
-		Files: filesOf(r.Facts), ForceNewCluster: r.Facts.Etcd.ForceNewCluster,
+		Files: filesOf(r.Facts), ForceNewCluster: r.Facts.Etcd.ForceNewCluster, GoneFiles: r.Facts.GoneFiles,
 	}
 
 	if err := f.history(r); err != nil {

@@ -10,7 +10,7 @@ import (
 // commandStart matches the beginning of a command in a text. Programs that can also be mentioned in a sentence,
 // as in "kubeadm says", only match if an argument follows.
 var commandStart = regexp.MustCompile(`^\(?(?:sudo )?(?:` + strings.Join([]string{
-	`(?:chmod|chown|chronyc|cp|crictl|curl|df|dmesg|du|etcdctl-snapshot-x|etcdutl|findmnt|fuser|journalctl|kubectl-etcd_restore|ls|lsattr|lsblk|mkdir|mv|openssl|pkill|poweroff|printf|ps|rm|sed|ss|systemctl|ulimit|umask|vi|zstd)\b`,
+	`(?:chmod|chown|chronyc|cp|crictl|ctr|curl|df|dmesg|du|etcdctl-snapshot-x|etcdutl|findmnt|fuser|journalctl|kubectl-etcd_restore|ls|lsattr|lsblk|mkdir|mv|openssl|pkill|poweroff|printf|ps|rm|sed|ss|systemctl|ulimit|umask|vi|zstd)\b`,
 	`(?:cat|cd|date|etcd|export|find|mount|sh|ssh|tail|tar|test|touch|kubectl|etcdctl) [^a-z (]`,
 	`aws (?:configure|s3|s3api|sso)\b`,
 	`az storage\b`,

@@ -11,6 +11,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/base/notation"
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/remedy"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
 )
@@ -119,7 +120,6 @@ func pausedBy(actions []*remedy.Action) string {
 
 // actionRisks is like describeRisks, but only says what applies to the actions.
 func (s *screen) actionRisks() (lines []string) {
-
 	for _, risk := range s.Risks {
 		text := riskTexts[risk]
 		switch {
@@ -229,7 +229,7 @@ func (r *recovering) describeActions(result *remedy.Report, err error) error {
 		for _, text := range result.Afterwards {
 			steps = append(steps, "# "+text)
 		}
-		if result.Removed {
+		if result.Removed && r.report.State != topology.StateDegraded {
 			steps = append(steps, "# to delete the Node of a removed member, or to add a machine again, see:", hint.Plugin("status").For(r))
 		}
 		r.report.Next = append(steps, r.report.Next...)

@@ -66,6 +66,8 @@ func (r *recovering) describeOutcome(ctx context.Context, result *remedy.Report,
 			r.report.Message += " The last restore, " + n.Report.Restored.Decision + ", is complete."
 		}
 		r.addAdvice(ctx, plane)
+	case result.Review != nil && result.Review.Plane.Verdict.State == topology.StateDegraded:
+		r.describeRemains(ctx, result.Review.Plane)
 	case result.Outcome == remedy.Recovered:
 		r.addAdvice(ctx, plane)
 	}
@@ -95,6 +97,15 @@ func (r *recovering) describeManual(plane *topology.ControlPlane, tried []decisi
 	r.report.Stake = stakeOf(plane)
 	r.report.Runbook = plane.Runbook()
 	return mentionQuota(r.handOver(r.manualSteps(plane, tried...)...), plane)
+}
+
+// describeRemains reports what status finds after the removal of a member, whose machine the checks have left out.
+func (r *recovering) describeRemains(ctx context.Context, plane *topology.ControlPlane) {
+	r.report.State = plane.Verdict.State
+	r.report.Message = plane.Verdict.Message
+	r.report.Next = advice{ClusterOptions: &r.ClusterOptions}.Commands(plane)
+	r.addAdvice(ctx, plane)
+	r.report.unquoted = plane.Unquoted()
 }
 
 // describeStillFull reports a compaction that has not freed enough space.
@@ -202,6 +213,11 @@ func (r *recovering) describeRestore(result *remedy.Report) {
 	r.report.Problems = remainingProblems(result.Review.Plane)
 	if result.Review.Kind != remedy.Nothing && len(r.report.Problems) > 0 {
 		r.report.Next = append([]string{"# to fix the remaining problems:", again}, r.report.Next...)
+		if v := result.Review.Plane.Verdict; v.State == topology.StateDegraded {
+			r.report.State = v.State
+			r.report.Message = v.Message
+			r.report.unquoted = result.Review.Plane.Unquoted()
+		}
 	}
 }
 

@@ -122,6 +122,20 @@ func TestProblemsAfterRestore(t *testing.T) {
 	}
 }
 
+// The checks leave out the machine of a removed member, but status does not.
+func TestRemovedMachineStillJoins(t *testing.T) {
+	t.Parallel()
+	r := newRecovering(t, "")
+	result := &remedy.Report{Outcome: remedy.Recovered, Removed: true, Last: remedy.Choose(planeIn(t, "all well"), false)}
+	result.Remedies = []*remedy.Remedy{{Kind: remedy.Act, Plane: result.Last.Plane}}
+	result.Review = remedy.Choose(planeIn(t, "cp3 removed, cp3 reset"), false)
+	kit.Must(t, r.describe(t.Context(), result, nil))
+
+	if text := r.report.Words(); strings.Contains(text, "Recovered") || !strings.Contains(text, "DEGRADED") || !strings.Contains(text, "kubeadm join") {
+		t.Error(text)
+	}
+}
+
 func TestCompactionNamesOmittedMembers(t *testing.T) {
 	t.Parallel()
 	s := newRecovering(t, "").newScreen(remedy.Choose(planeIn(t, "cp1 cp2 cp3 full, cp3 off"), false))

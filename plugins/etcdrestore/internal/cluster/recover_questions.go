@@ -51,6 +51,8 @@ func (r *recovering) IsGone(ctx context.Context, q remedy.Question) (bool, error
 func questionText(q remedy.Question) string {
 	question := "Is " + q.Node.Name + " gone for good?"
 	switch {
+	case q.Node.Wiped() && q.Then == remedy.RemovesMember:
+		return q.Node.Name + " can only join again without its old member. Has each kubeadm join there ended?"
 	case q.Node.Wiped():
 		return "A kubeadm join in progress looks like a reset. " + question
 	case q.Node.Report != nil:

@@ -19,7 +19,7 @@ import (
 type recoveryReport struct {
 	cli.TypeMeta
 	Outcome  remedy.Outcome `json:"outcome"`           // nothing, planned (--dry-run), recovered, unverified, or manual (see next)
-	State    string         `json:"state,omitempty"`   // of the last survey, as in status; absent after a verified restore
+	State    string         `json:"state,omitempty"`   // of the last survey, as in status; absent after a restore that leaves no problem
 	Message  string         `json:"message,omitempty"` // of that survey
 	Remedies []*screen      `json:"remedies"`          // in their order
 	Next     []string       `json:"next"`              // commands to run next, in this order
@@ -68,7 +68,7 @@ func (r recoveryReport) Words() string {
 	case remedy.Unverified:
 		p.Line("Restored, but not verified: run %s", r.Restore.Run)
 	default:
-		p.Line("Recovered: all checks have passed.")
+		r.printSuccess(&p)
 		if last := r.Remedies[len(r.Remedies)-1]; last.Remedy != remedy.Act {
 			p.Fact("Action:", "%s", output.Shorten(strings.TrimPrefix(last.Does, last.before), 135))
 		}
@@ -139,4 +139,14 @@ func (r clusterResult) afterwards() (steps []string) {
 		steps = append(steps, "# the restore has removed the scheduled backup; to bring it back:", r.Reinstall)
 	}
 	return append(steps, "# when everything works, remove the old data:", hint.Plugin("prune", r.Run).For(r.hints))
+}
+
+// printSuccess adds the headline for a cluster that has passed all checks. These do not cover all that status reports.
+func (r recoveryReport) printSuccess(p *output.Page) {
+	if r.State != topology.StateDegraded {
+		p.Line("Recovered: all checks have passed.")
+		return
+	}
+	p.Line("Repaired in part: the cluster works, but a problem remains.")
+	p.Fold("", "  ", strings.ToUpper(r.State)+": "+r.Message)
 }

@@ -472,7 +472,6 @@ func (s *screen) setPlan(r clusterPlanReport, chosen *remedy.Remedy, hints hint.
 		s.Loses = r.lost()
 	}
 	if plan.Decision.Snapshot.Corrupt {
-
 		s.Loses = "values may be wrong, because the data has the alarm CORRUPT; other loss: " + s.Loses
 	}
 

@@ -49,7 +49,6 @@ func TestConsent(t *testing.T) {
 			nodes := &fleet.Nodes{}
 			for _, answer := range topologytest.Situation(t, 3, c.situation).Answers {
 				nodes.All = append(nodes.All, &fleettest.Node{Host: answer.Host, Answer: func(args []string) (any, error) {
-
 					if slices.Contains(args, "fix") { // the checks before the question
 						return nodeapi.FixAnswer{Previews: []nodefix.Preview{checks}}, nil
 					}

@@ -144,7 +144,9 @@ func (b failureBlock) words(p *output.Page, shownOn map[string]string) {
 func fitted(text string, count int) []string {
 	words := strings.Fields(output.Clean(strings.Join(strings.Fields(text), " ")))
 	for i, word := range words {
-		words[i] = service.AbridgeError(word, factWidth)
+		if len(word) > factWidth { // the ID of a container just fits without its quotes
+			words[i] = service.AbridgeError(strings.Trim(word, `\"`), factWidth)
+		}
 	}
 
 	text = strings.Join(words, " ")
