@@ -43,7 +43,7 @@ func TestAdviceOnCauses(t *testing.T) {
 			cause: halt + "systemctl mask kubelet",
 		},
 		{
-			named: "the kubelet is crash-looping",
+			named: "its configuration file is invalid",
 			cause: halt + "echo 'cgroupDriver: [' >>" + config + thenStart,
 			fix:   "sed -i '$d' " + config,
 		},
@@ -53,7 +53,7 @@ func TestAdviceOnCauses(t *testing.T) {
 			fix:   "sed -i 's|-gone$||' " + manifest,
 		},
 		{
-			named: "etcd is crash-looping",
+			named: "has no flag --mistyped",
 			cause: haltPods + `sed -i 's|^    - etcd$|&\n    - --mistyped|' ` + manifest + thenStart,
 			fix:   "sed -i /--mistyped/d " + manifest,
 		},
