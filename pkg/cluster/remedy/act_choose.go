@@ -120,7 +120,8 @@ func removalOf(n *topology.Node) decision.Step {
 // just after an election, so the caller needs other evidence, too. Its kind is Manual if there is nothing to restart.
 func restartStalled(plane *topology.ControlPlane, tried []decision.Step) *Remedy {
 	r := &Remedy{Kind: Manual, Plane: plane, afterChecks: true}
-	if r.take(stalled(plane), tried); len(r.Actions) > 0 {
+	r.take(stalled(plane), tried)
+	if len(r.Actions) > 0 {
 		r.Kind = Act
 	}
 	r.computeEffect()

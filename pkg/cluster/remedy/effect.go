@@ -7,8 +7,8 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 )
 
-// Effect is what a remedy does to the cluster's data. With the zero value, that is not known. The actions have their effects on
-// the programs and the files.
+// Effect is what a remedy does to the cluster's data. The zero value means "not known". nodefix.Effect describes what
+// one action does to programs and files.
 type Effect struct {
 	Serves   *Copy      // the data that the cluster has afterwards; nil if that is not known
 	Unknown  string     // a clause that says why Serves is nil; may be ""
@@ -29,8 +29,8 @@ func (e Effect) LosesNothing() bool {
 	return e.Serves != nil && e.Complete && !slices.ContainsFunc(e.SetAside, func(a SetAside) bool { return a.Risk != "" })
 }
 
-// computeEffect sets the effect and its risks, as far as the survey shows them. That of a restore depends on its source, and that
-// of an unfinished run on its plan.
+// computeEffect sets the effect and its risks, as far as the survey shows them. A restore gets its effect later, from its
+// source. The effect of an unfinished run stays unknown.
 func (r *Remedy) computeEffect() {
 	switch r.Kind {
 	case Rejoin:

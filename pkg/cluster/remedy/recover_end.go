@@ -62,7 +62,8 @@ func (r *recovery) verifyHealthy(ctx context.Context, plane *topology.ControlPla
 func (r *recovery) reviewRestore(ctx context.Context) {
 	before := r.report.Last.Plane
 	wasLarge := slices.ContainsFunc(before.Nodes, func(n topology.Node) bool { return n.Report != nil && n.Report.Data.QuotaUse > 0.5 })
-	if r.report.Outcome != Recovered || r.InPods && !wasLarge { // the survey of a StatefulSet needs new pods
+	costsTooMuch := r.InPods && !wasLarge // the survey of a StatefulSet needs new pods
+	if r.report.Outcome != Recovered || costsTooMuch {
 		return
 	}
 

@@ -82,7 +82,8 @@ func (r *recovery) giveUpMembers(ctx context.Context, plane *topology.ControlPla
 func (r *recovery) giveUpForRestore(ctx context.Context, plane *topology.ControlPlane, without decision.RestoreWithout) (bool, error) {
 	open, mustBeDestroyed := openNodes(plane, without)
 	answersOddly := slices.ContainsFunc(open, func(n *topology.Node) bool { return n.Report != nil && !n.Wiped() })
-	if len(open) > 0 && !r.mayAsk() || answersOddly || r.leftOut {
+	lacksAnswers := len(open) > 0 && !r.mayAsk()
+	if lacksAnswers || answersOddly || r.leftOut {
 		return false, nil
 	}
 

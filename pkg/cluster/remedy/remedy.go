@@ -227,7 +227,8 @@ func (r *Remedy) deleted() bool {
 // ReplacesSteps reports whether recover is the only next step, because it would do or await what has no other command.
 func (r *Remedy) ReplacesSteps() bool {
 	steps := decision.Reader{}.List(r.Plane.Decision().Steps)
-	return r.Kind == Act || r.Kind != Manual && slices.ContainsFunc(steps, decision.Is[decision.Recover])
+	needsRecover := r.Kind != Manual && slices.ContainsFunc(steps, decision.Is[decision.Recover])
+	return r.Kind == Act || needsRecover
 }
 
 // mayBeCrashing reports whether a member is in a state through which a crash loop passes: etcd locks its data for a moment,

@@ -190,7 +190,8 @@ func (c *ControlPlane) servesWithoutHidden() bool {
 func (c *ControlPlane) solitaryInTheWay() []*Node {
 	return slices.DeleteFunc(c.reporting(c.standsApart), func(n *Node) bool {
 		needsKubelet := n.Report.Etcd.Runner().ByKubelet() && !n.Report.Kubelet.Running
-		return c.inPods() || c.restoresTogether(n) && !needsKubelet
+		isRestored := c.restoresTogether(n) && !needsKubelet
+		return c.inPods() || isRestored
 	})
 }
 

@@ -21,7 +21,8 @@ func (n *Node) wasOnlyAdded() bool {
 
 // Unstarted reports whether a member was added and its etcd was never started, so that it has no data.
 func (c *ControlPlane) Unstarted(n *Node) bool {
-	return c.unstarted(n) || n.State == Bare && n.wasOnlyAdded()
+	isNewMachine := n.State == Bare && n.wasOnlyAdded()
+	return c.unstarted(n) || isNewMachine
 }
 
 // neverStarted returns the voters that were added and never started, unless the user has excluded them.

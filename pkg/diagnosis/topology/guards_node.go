@@ -109,7 +109,9 @@ func (r *Report) CheckStart() error {
 func (r *Report) CheckStop() error {
 	d := &r.Data
 	runs := d.InUse || r.etcd().IsKnown()
-	if runs && (d.Missing || d.NoLog || !d.InUse && !r.emptied()) {
+	usesOtherFiles := !d.InUse && !r.emptied()
+	lacksFiles := d.Missing || d.NoLog || usesOtherFiles
+	if runs && lacksFiles {
 		err := fmt.Errorf("etcd runs on files that are not in %s, so a stop or a restart can lose its data", d.Path)
 		return hint.New(err, "save a snapshot, and move these files back")
 	}

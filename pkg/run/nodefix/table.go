@@ -80,7 +80,8 @@ func oneAtATime[A decision.Action](plan planner[A]) planner[A] {
 	return func(ctx context.Context, n *Node, a A) (*Plan, error) {
 		p, err := plan(ctx, n, a)
 		r := n.Report
-		if err == nil && len(p.Programs) > 0 && r.Role.HasEtcd() && r.Health.Serves && len(r.Data.Members) > 1 {
+		servesWithOthers := r.Role.HasEtcd() && r.Health.Serves && len(r.Data.Members) > 1
+		if err == nil && len(p.Programs) > 0 && servesWithOthers {
 			p.then(func(ctx context.Context) error { return await(ctx, n.checkServes) })
 		}
 		return p, err
