@@ -87,6 +87,13 @@ kubectl() {
 }
 
 kubelet_answers() { curl -fsS -m 2 http://127.0.0.1:10248/healthz; }
+
+# kubelet_has_listed succeeds once the kubelet has its pods from the API server. Until then it stops no pod whose manifest has changed.
+kubelet_has_listed() {
+	curl -fsSk -m 2 --cert "$pki/apiserver-kubelet-client.crt" --key "$pki/apiserver-kubelet-client.key" https://127.0.0.1:10250/pods |
+		grep -c '"name":"kube-proxy-'
+}
+
 kube_proxy() { pgrep -fx 'sleep 2147483647'; }
 has_pod() { [[ $(crictl pods -q --state ready --name "$1") ]]; }
 has_ready_mirror() { kubectl -n kube-system wait --timeout 10s --for condition=Ready "pod/$1-cp1"; }
@@ -151,7 +158,8 @@ is_pair() {
 healthy() {
 	if is_kubeadm; then
 		kubelet_answers && curl -fsSk -m 2 https://127.0.0.1:6443/readyz && curl -fsSk -m 2 https://127.0.0.1:10259/healthz &&
-			curl -fsSk -m 2 'https://127.0.0.1:10257/healthz?verbose' | grep namespace && kube_proxy && crictl version || return
+			curl -fsSk -m 2 'https://127.0.0.1:10257/healthz?verbose' | grep namespace && kube_proxy && crictl version &&
+			kubelet_has_listed || return
 	fi
 	serves && [[ -z $(etcdctl alarm list) ]]
 }
