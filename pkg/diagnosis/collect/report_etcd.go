@@ -78,6 +78,8 @@ func healthOf(f *node.Facts) topology.Health {
 		WaitingWrites: f.Load.Waiting,
 		Stalled:       f.Load.Stalled,
 		RaftIndex:     l.Status.RaftIndex,
+
+		QuorumRevision: l.QuorumRevision,
 	}
 	if l.Anew {
 		h.Began = notation.TimeField(f.Data.Began)

@@ -45,6 +45,10 @@ func (c *ControlPlane) differing() (a advice, differ bool) {
 	}
 
 	odd, differ := OddMembers(c.Hashes, c.Verdict.Voters)
+	if !differ {
+		odd, differ = c.oddRevisions()
+	}
+
 	switch {
 	case !differ:
 		return advice{}, false
@@ -52,7 +56,7 @@ func (c *ControlPlane) differing() (a advice, differ bool) {
 		a.Append(c.undecidable())
 	default:
 		a.Append(c.replaceOdd(odd, false))
-		a.OnlyChecked = inUse(serving) > MaxHashedUnasked
+		a.OnlyChecked = c.needsLargeHashes()
 	}
 	return a, true
 }
@@ -140,9 +144,15 @@ func (c *ControlPlane) undecidable() advice {
 	default:
 		a.Say("No majority shows which data is right.")
 		a.Append(c.saveEach())
-		a.OnlyChecked = inUse(serving) > MaxHashedUnasked
+		a.OnlyChecked = c.needsLargeHashes()
 	}
 	return a
+}
+
+// needsLargeHashes reports whether status would miss that the data differs, because it computes no hashes at this size.
+func (c *ControlPlane) needsLargeHashes() bool {
+	_, revisionsDiffer := c.oddRevisions()
+	return !revisionsDiffer && inUse(c.votersIn(Serving)) > MaxHashedUnasked
 }
 
 // saveEach returns the advice if only the user can decide which member has the right data.

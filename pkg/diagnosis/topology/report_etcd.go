@@ -54,7 +54,8 @@ type Health struct {
 	Term     uint64      `json:"term"`
 	Alarms   []string    `json:"alarms"`
 
-	RaftIndex uint64 `json:"raftIndex,omitempty"` // last committed entry
+	RaftIndex      uint64 `json:"raftIndex,omitempty"`      // last committed entry
+	QuorumRevision int64  `json:"quorumRevision,omitempty"` // its revision after it has applied raftIndex; absent if it is not known
 
 	SyncSeconds   float64 `json:"syncSeconds,omitempty"`   // mean duration of a sync of its log, according to its metrics
 	WaitingWrites int64   `json:"waitingWrites,omitempty"` // not applied yet; the lower of two readings

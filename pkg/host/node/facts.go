@@ -183,6 +183,8 @@ type Live struct {
 	ReadErr  error // why a member with a leader has not answered a read through the quorum
 	OtherCA  bool  // the certificates on the disk are valid, and the running etcd does not accept them
 
+	QuorumRevision int64 // after a read through the quorum that has followed Status; 0 if it is not known
+
 	system string // see [Facts.System]
 }
 

@@ -157,6 +157,10 @@ func (l *inspector) live(ctx context.Context) (live Live) {
 			live.Err = err
 		}
 		live.system, live.ReadErr = l.facts.Manifests.system(reading, client, live.Endpoint)
+		if live.ReadErr == nil {
+			live.QuorumRevision = client.Status(reading, live.Endpoint).Revision
+		}
+
 	}
 	return live
 }

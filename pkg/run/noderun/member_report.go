@@ -138,7 +138,9 @@ func (v ClusterView) differs(ctx context.Context) bool {
 	cfg := v.Config
 	ids := []string{notation.IDField(v.Own.ID)}
 	cfg.Endpoints = []string{cfg.Endpoints[0]}
+	var others []topology.Health
 	for id, s := range v.otherVoters(ctx) {
+		others = append(others, topology.Health{Revision: s.Revision, RaftIndex: s.RaftIndex})
 		cfg.Endpoints = append(cfg.Endpoints, s.Endpoint)
 		ids = append(ids, notation.IDField(id))
 	}
@@ -150,6 +152,18 @@ func (v ClusterView) differs(ctx context.Context) bool {
 	defer client.Close()
 
 	voters := slices.DeleteFunc(slices.Clone(v.Members), func(m etcdclient.Member) bool { return m.Learner })
+	if progressOf(ctx, client, cfg.Endpoints[0]).IsBehindQuorum(others, len(voters)) {
+		return true
+	}
 	odd, _ := topology.OddMembers(collect.HashesOfAll(ctx, client, ids), len(voters))
 	return slices.Contains(odd, ids[0])
+}
+
+// progressOf returns how far a member has come in its log and its revisions. A value is 0 if it is not known.
+func progressOf(ctx context.Context, client *etcdclient.Client, endpoint string) topology.Health {
+	progress := topology.Health{RaftIndex: client.Status(ctx, endpoint).RaftIndex}
+	if _, err := client.Value(ctx, endpoint, "health", 0); err == nil || errors.Is(err, etcdclient.ErrDenied) { // etcd denies it after the quorum has answered
+		progress.QuorumRevision = client.Status(ctx, endpoint).Revision
+	}
+	return progress
 }
