@@ -291,7 +291,9 @@ func TestRecoverAsks(t *testing.T) {
 		requireCode(t, refused, result)
 		requireText(t, result.Stderr, "--accept reconfigure")
 
-		requireRecovered(t, r.act(t, " --yes --accept reconfigure"))
+		result = r.act(t, " --yes --accept reconfigure")
+		requireCode(t, done, result)
+		requireText(t, result.Stdout, "Repaired in part: ", "join it with kubeadm")
 		requireText(t, r.kubectl(t, "-n", "shop", "get", "configmap", "kept", "-o", "yaml"), lastValue)
 	})
 }

@@ -103,6 +103,7 @@ type Report struct {
 	Tried      []decision.Step // that were taken or refused
 	Afterwards []string        // what remains for the user after the actions
 	Removed    bool            // a member was removed, and its machine is still known
+	LeftOut    bool            // nodes were added to the choice for a restore
 	Stalled    string          // node whose member does not follow its leader, if the checks fail
 	Restored   bool            // the last remedy was a restore that needs no further diagnosis
 	HandedOver bool            // the decision of Last has the steps for the user
@@ -138,7 +139,6 @@ type recovery struct {
 	freshUntil time.Time // until then, the last survey need not be repeated; zero if it must be
 	failed     bool      // an action has failed, so nothing more is changed
 	retried    bool      // see mayRetry
-	leftOut    bool      // nodes were added to the choice for a restore
 	declined   bool      // the user has not given up a node
 }
 

@@ -6,7 +6,10 @@ import (
 	"slices"
 
 	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
+	"github.com/etcd-restore/etcd-restore/pkg/run/nodefix"
 )
 
 // This file sets the outcome. Only checks that have passed lead to one without an error.
@@ -22,6 +25,8 @@ func (r *recovery) end(ctx context.Context, last *Remedy) error {
 	case last.Kind != Nothing:
 		r.report.Outcome = NeedsPerson
 		r.report.HandedOver = true
+		r.noteUseless(ctx, last.Plane)
+
 		return ErrManual
 	case len(r.report.Remedies) == 0:
 		return r.verifyHealthy(ctx, last.Plane)
@@ -37,6 +42,20 @@ func (r *recovery) end(ctx context.Context, last *Remedy) error {
 		r.review(ctx, topology.Choice{Exclude: slices.DeleteFunc(slices.Clone(r.Choice.Exclude), isForgotten)})
 	}
 	return nil
+}
+
+// noteUseless tells the nodes which of their actions the diagnosis still advises, so that the next recover does not offer them.
+func (r *recovery) noteUseless(ctx context.Context, plane *topology.ControlPlane) {
+	advised := decision.All(slices.Concat(append(plane.SideSteps(), plane.Decision().Steps)...))
+	for _, done := range r.report.Remedies {
+		for _, a := range done.Actions {
+			if a.Result != Done || !a.step.IsIn(advised) {
+				continue
+			}
+			request := nodeapi.FixRequest{ClusterID: plane.ClusterID, Tasks: []nodefix.Task{done.task(a)}, Useless: true}
+			_, _ = r.cluster.Fix(ctx, done.performer(a).Host, request) // without the record, the action is only offered again
+		}
+	}
 }
 
 // verifyHealthy checks a control plane that needs no remedy. The checks see more than a survey, such as the controllers, and the
@@ -73,7 +92,11 @@ func (r *recovery) reviewRestore(ctx context.Context) {
 	}
 	r.report.Choice.Exclude = slices.DeleteFunc(slices.Clone(r.report.Choice.Exclude), wasOnlyAdded)
 
-	r.review(ctx, r.report.Choice)
+	choice := r.report.Choice
+	if r.report.LeftOut { // status with the same flags still sees these machines
+		choice = topology.Choice{Exclude: slices.DeleteFunc(slices.Clone(r.Choice.Exclude), wasOnlyAdded)}
+	}
+	r.review(ctx, choice)
 }
 
 // review finds the problems that remain after a success, as status would report them with these flags.

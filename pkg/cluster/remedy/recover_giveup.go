@@ -83,7 +83,7 @@ func (r *recovery) giveUpForRestore(ctx context.Context, plane *topology.Control
 	open, mustBeDestroyed := openNodes(plane, without)
 	answersOddly := slices.ContainsFunc(open, func(n *topology.Node) bool { return n.Report != nil && !n.Wiped() })
 	lacksAnswers := len(open) > 0 && !r.mayAsk()
-	if lacksAnswers || answersOddly || r.leftOut {
+	if lacksAnswers || answersOddly || r.report.LeftOut {
 		return false, nil
 	}
 
@@ -109,7 +109,7 @@ func (r *recovery) giveUpForRestore(ctx context.Context, plane *topology.Control
 	}
 
 	r.report.Choice = choice
-	r.leftOut = true
+	r.report.LeftOut = true
 	return true, nil
 }
 

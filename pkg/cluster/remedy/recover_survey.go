@@ -102,7 +102,7 @@ func (r *recovery) await(ctx context.Context, request fleet.SurveyRequest, limit
 
 		next := Choose(plane, r.HasBackup, r.report.Tried...)
 		next.Choice = request.Choice
-		next.leavesOut = r.leftOut
+		next.leavesOut = r.report.LeftOut
 		r.report.Last = next
 		if fits(next) || time.Since(begun) > limit {
 			return next, nil

@@ -24,6 +24,14 @@ func (a RestoreManifest) Traits() Traits {
 	return onNode("restore manifest", a.Component, ifEtcd(a.Component, RepairsEtcd))
 }
 
+// RestoreKubeletConfig writes the kubelet's configuration file, if that is missing or empty, and restarts the kubelet.
+type RestoreKubeletConfig struct{}
+
+// Traits implements Action.
+func (RestoreKubeletConfig) Traits() Traits {
+	return onNode("restore kubelet configuration", "", ThroughKubelet)
+}
+
 // RevertManifest gives the manifest of a component the image and the flags of its mirror pod.
 type RevertManifest struct{ Component string }
 

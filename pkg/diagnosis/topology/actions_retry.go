@@ -39,6 +39,10 @@ func (r *Report) retryEtcd(why cause) []step {
 
 // retryKubelet returns the attempts for a kubelet or a runtime that fails, if recover can remove the cause, or if systemd has given up.
 func (r *Report) retryKubelet(why cause) []step {
+	if found, known := r.etcdProgram().knownError(why); known && found.action != nil {
+		return []step{do(found.action)}
+	}
+
 	switch f := r.failure(); {
 	case why == swapIsOn:
 		return []step{do(decision.DisableSwap{})}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 )
 
 // message is an error of a program that has one cause, and a known repair.
@@ -13,9 +14,10 @@ type message struct {
 	of      []string // the programs that log it: components, theKubelet or theRuntime
 	pattern string   // its first group is a name, a path or an ID, and matches no character that a shell interprets
 
-	cause   string            // continues "PROGRAM fails, because"; %s is that group
-	confirm func(logged) bool // a fact beyond the log; nil if the program itself has checked the cause
-	repair  func(logged) []step
+	cause   string              // continues "PROGRAM fails, because"; %s is that group
+	confirm func(logged) bool   // a fact beyond the log; nil if the program itself has checked the cause
+	action  decision.Action     // with which recover repairs the kubelet; nil if only a person can
+	repair  func(logged) []step // for a person
 }
 
 // Programs in message.of that are not components.
@@ -90,11 +92,16 @@ func configuring(change string) func(logged) []step {
 	}
 }
 
-// raising returns the repair that sets a kernel parameter for the kubelet, also for the next boot.
-func raising(setting string) func(logged) []step {
-	return func(logged) []step { return fixThen("", "", setKernel(setting), restartKubelet) }
-}
+// kernelMessage returns the row for an error of the kubelet that kernel parameters cause.
+func kernelMessage(pattern, cause string, need decision.KernelNeed) message {
+	action := decision.SetKernel{For: need}
+	var settings []string
+	for _, p := range action.Parameters() {
+		settings = append(settings, p.String())
+	}
 
-func setKernel(settings string) string {
-	return "sysctl -w " + settings + " | tee -a /etc/sysctl.d/90-kubelet.conf"
+	repair := func(logged) []step {
+		return fixThen("", "set "+strings.Join(settings, " ")+" with sysctl, and in /etc/sysctl.d", restartKubelet)
+	}
+	return message{of: []string{theKubelet}, pattern: pattern, cause: cause, action: action, repair: repair}
 }

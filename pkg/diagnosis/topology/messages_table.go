@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/host/symptom"
 )
 
@@ -66,6 +67,15 @@ func kubeletMessages() []message {
 		},
 		{of: of, pattern: unknownGate, cause: "its version has no feature gate %s that can be set", repair: configuring("remove %s from featureGates")},
 		{
+			of: of, pattern: `failed to load [Kk]ubelet config file`, cause: "its configuration file is missing",
+			confirm: func(l logged) bool { return slices.Contains(l.failure().Missing, l.Setup.OrDefault().Kubelet.Config) },
+			action:  decision.RestoreKubeletConfig{}, repair: copyKubeletConfig,
+		},
+		{
+			of: of, pattern: `failed to load [Kk]ubelet config file.* was empty`, cause: "its configuration file is empty",
+			action: decision.RestoreKubeletConfig{}, repair: copyKubeletConfig,
+		},
+		{
 			of: of, pattern: `failed to load [Kk]ubelet config file`, cause: "its configuration file is invalid",
 			confirm: func(l logged) bool { return len(l.failure().Missing) == 0 },
 			repair:  configuring("correct the file, or copy it from another node"),
@@ -92,20 +102,14 @@ func kubeletMessages() []message {
 			of: of, pattern: `expected cgroupsPath to be of format \W*slice:prefix:name`, cause: "the runtime has the cgroup driver systemd",
 			repair: configuring("set cgroupDriver: systemd"),
 		},
-		{
-			of: of, pattern: `[Ii]nvalid kernel flag: `, cause: "protectKernelDefaults is set, and a kernel parameter has another value",
-			repair: raising("vm.overcommit_memory=1 vm.panic_on_oom=0 kernel.panic=10 kernel.panic_on_oops=1 " +
-				"kernel.keys.root_maxkeys=1000000 kernel.keys.root_maxbytes=25000000"),
-		},
-		{
-			of: of, pattern: `inotify_init1?: too many open files`, cause: "root has no inotify instance left",
-			repair: raising("fs.inotify.max_user_instances=8192"),
-		},
-		{
-			of: of, pattern: `inotify_add_watch .*: no space left on device`, cause: "root has no inotify watch left",
-			repair: raising("fs.inotify.max_user_watches=1048576"),
-		},
+		kernelMessage(`[Ii]nvalid kernel flag: `, "protectKernelDefaults is set, and a kernel parameter has another value", decision.KernelDefaults),
+		kernelMessage(`inotify_init1?: too many open files`, "root has no inotify instance left", decision.InotifyInstances),
+		kernelMessage(`inotify_add_watch .*: no space left on device`, "root has no inotify watch left", decision.InotifyWatches),
 	}
+}
+
+func copyKubeletConfig(l logged) []step {
+	return fixThen("", "copy "+l.Setup.OrDefault().Kubelet.Config+" from another node, or from a backup", restartKubelet)
 }
 
 const unknownGate = `(?:unrecognized feature gate:|cannot set feature gate) (\w+)`

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/decision"
 	"github.com/etcd-restore/etcd-restore/pkg/host/service"
 	"github.com/etcd-restore/etcd-restore/pkg/host/symptom"
 )
@@ -22,17 +23,18 @@ func examples() map[string]map[string]string {
 			`containerd: failed to load TOML from /etc/containerd/config.toml: invalid plugin key URI "cri"`: "configuration",
 		},
 		theKubelet: {
-			`failed to parse kubelet flag: unknown flag: --pod-infra-container-image`:                                                  "--pod-infra-container-image",
-			`failed to set feature gates from initial flags-based config: unrecognized feature gate: Old`:                              "Old",
-			`failed to load Kubelet config file /var/lib/kubelet/config.yaml, error failed to decode`:                                  "configuration",
-			`please drain this node and delete the CPU manager checkpoint file "/var/lib/kubelet/cpu_manager_state" before restarting`: " /var/lib/kubelet/cpu_manager_state is",
-			`Invalid state, please drain node and remove policy state file`:                                                            "checkpoints",
-			`kubelet is configured to not run on a host using cgroup v1. cgroup v1 support is unsupported`:                             "cgroup v1",
-			`kubelet cgroup driver: "cgroupfs" is different from docker cgroup driver: "systemd"`:                                      "driver systemd",
-			`expected cgroupsPath to be of format \"slice:prefix:name\" for systemd cgroups`:                                           "driver systemd",
-			`[invalid kernel flag: vm/overcommit_memory, expected value: 1, actual value: 0]`:                                          "protectKernelDefaults",
-			`Failed to start cAdvisor inotify_init: too many open files`:                                                               "instance",
-			`Failed to start cAdvisor inotify_add_watch /sys/fs/cgroup/memory: no space left on device`:                                "watch",
+			`failed to parse kubelet flag: unknown flag: --pod-infra-container-image`:                                                                     "--pod-infra-container-image",
+			`failed to set feature gates from initial flags-based config: unrecognized feature gate: Old`:                                                 "Old",
+			`failed to load Kubelet config file /var/lib/kubelet/config.yaml, error failed to decode`:                                                     "configuration",
+			`please drain this node and delete the CPU manager checkpoint file "/var/lib/kubelet/cpu_manager_state" before restarting`:                    " /var/lib/kubelet/cpu_manager_state is",
+			`failed to load kubelet config file, path: /var/lib/kubelet/config.yaml, error: kubelet config file "/var/lib/kubelet/config.yaml" was empty`: "is empty",
+			`Invalid state, please drain node and remove policy state file`:                                                                               "checkpoints",
+			`kubelet is configured to not run on a host using cgroup v1. cgroup v1 support is unsupported`:                                                "cgroup v1",
+			`kubelet cgroup driver: "cgroupfs" is different from docker cgroup driver: "systemd"`:                                                         "driver systemd",
+			`expected cgroupsPath to be of format \"slice:prefix:name\" for systemd cgroups`:                                                              "driver systemd",
+			`[invalid kernel flag: vm/overcommit_memory, expected value: 1, actual value: 0]`:                                                             "protectKernelDefaults",
+			`Failed to start cAdvisor inotify_init: too many open files`:                                                                                  "instance",
+			`Failed to start cAdvisor inotify_add_watch /sys/fs/cgroup/memory: no space left on device`:                                                   "watch",
 		},
 		nodesetup.APIServerComponent: {
 			`Error: unknown flag: --insecure-port`: "--insecure-port",
@@ -92,6 +94,20 @@ func TestEachMessageHasExample(t *testing.T) {
 		if !slices.ContainsFunc(m.of, func(name string) bool { return matched[name+m.pattern] }) {
 			t.Errorf("no example for %s", m.pattern)
 		}
+	}
+}
+
+// The log has the same words for a file that is missing, and for one that is invalid. Only the first one may be replaced.
+func TestKubeletConfigIsOnlyWrittenIfMissing(t *testing.T) {
+	t.Parallel()
+	p, why := failing(theKubelet, "failed to load kubelet config file, path: /var/lib/kubelet/config.yaml")
+	if steps := p.retryKubelet(why); len(steps) > 0 {
+		t.Errorf("for a file that exists: %+v", steps)
+	}
+
+	p.Failure.Missing = []string{nodesetup.DefaultKubeletConfig}
+	if steps := p.retryKubelet(why); len(steps) != 1 || steps[0].Do != (decision.RestoreKubeletConfig{}) {
+		t.Errorf("for a file that is missing: %+v", steps)
 	}
 }
 

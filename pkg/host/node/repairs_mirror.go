@@ -29,18 +29,23 @@ func (f *Facts) Mirror(ctx context.Context, host kubeadm.Node, component string)
 }
 
 // StoredConfig returns the ClusterConfiguration in kubeadm-config, or nil if it is not known.
-func (f *Facts) StoredConfig(ctx context.Context, host kubeadm.Node) (config []byte) {
-	if key, value := f.served(ctx, host, kubeadm.StoredConfigKey); value != nil {
-		return kubeadm.DecodeConfig(key, value)
+func (f *Facts) StoredConfig(ctx context.Context, host kubeadm.Node) []byte {
+	return f.Stored(ctx, host, kubeadm.StoredConfig())
+}
+
+// Stored returns an entry of a ConfigMap, from the running etcd or else from the node's data. It returns nil if it is not known.
+func (f *Facts) Stored(ctx context.Context, host kubeadm.Node, entry kubeadm.StoredText) (text []byte) {
+	if key, value := f.served(ctx, host, entry.Key); value != nil {
+		return entry.Decode(key, value)
 	}
 	err := f.peek(ctx, func(ctx context.Context, file *snapshot.File) error {
-		config = kubeadm.ReadStoredConfig(ctx, file)
+		text = entry.Read(ctx, file)
 		return nil
 	})
 	if err != nil {
 		return nil
 	}
-	return config
+	return text
 }
 
 // peek reads the node's database for at most checkTimeout.

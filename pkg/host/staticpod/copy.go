@@ -8,6 +8,8 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/durable"
 	"github.com/etcd-restore/etcd-restore/pkg/base/nodesetup"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
 )
 
 // ReadCopy reads a manifest outside the kubelet's directory. The file must belong to a user, and no other user may write it,
@@ -22,7 +24,7 @@ func ReadCopy(path string, uid int) File {
 	if f.Err = CheckOwner(info, uid); f.Err != nil {
 		f.Manifest = nil
 	}
-	f.Changed = changed(info)
+	f.Changed = disk.Changed(info)
 	return f
 }
 

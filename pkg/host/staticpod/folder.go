@@ -15,6 +15,8 @@ import (
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/bounded"
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+
+	"github.com/etcd-restore/etcd-restore/pkg/base/disk"
 )
 
 // Folder is the kubelet's directory of manifests.
@@ -52,7 +54,7 @@ func (c *Cache) Read(dir string) (*Folder, error) {
 
 		file := File{Name: e.Name(), Path: filepath.Join(dir, e.Name()), Mode: e.Type()}
 		if info, err := os.Stat(file.Path); err == nil {
-			file.Changed = changed(info)
+			file.Changed = disk.Changed(info)
 		}
 		file.Manifest, _, file.Err = c.readFile(file.Path)
 		f.Files = append(f.Files, file)
@@ -258,6 +260,7 @@ const (
 	ProblemMalformed  Problem = "malformed"  // not a pod
 	ProblemDuplicate  Problem = "duplicate"  // the same pod as in another file: the kubelet runs the last one
 	ProblemName       Problem = "name"       // only in files of earlier versions: an unusual name, which makes no difference to the kubelet
+
 )
 
 // Finding is a file that has to be corrected or moved.

@@ -10,7 +10,10 @@ import (
 type FixRequest struct {
 	ClusterID string // hexadecimal; the node changes no members of another cluster
 	Tasks     []nodefix.Task
-	Apply     bool // carry out the only task; otherwise, preview all
+
+	// Without these, the node previews all tasks.
+	Apply   bool // carry out the only task
+	Useless bool // record that the tasks were carried out, and have not helped
 }
 
 // FixAnswer is the answer to a FixRequest.

@@ -28,6 +28,9 @@ func (s Server) fix(ctx context.Context, r nodeapi.FixRequest) (answer nodeapi.F
 		answer.Kept, err = n.Do(ctx, r.Tasks[0])
 		return answer, err
 	}
+	if r.Useless {
+		return answer, n.NoteUseless(ctx, r.Tasks)
+	}
 	for _, t := range r.Tasks {
 		answer.Previews = append(answer.Previews, n.Preview(ctx, t))
 	}

@@ -61,6 +61,14 @@ func rewrite(keep, path string, text []byte) error {
 	return replaceFile(path, text)
 }
 
+// writeFile is like rewrite for a file that may not exist. All users can read a new one.
+func writeFile(keep, path string, text []byte) error {
+	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
+		return rewrite(keep, path, text)
+	}
+	return placeFile(durable.FS{}, path, text, 0o644)
+}
+
 // replaceFile replaces a file in one step, and keeps its owner and its mode. It follows a symbolic link.
 func replaceFile(path string, text []byte) error {
 	path, err := filepath.EvalSymlinks(path)
@@ -76,9 +84,13 @@ func replaceFile(path string, text []byte) error {
 		return err
 	}
 
-	files := durable.FS{Owner: owner}
+	return placeFile(durable.FS{Owner: owner}, path, text, info.Mode().Perm())
+}
+
+// placeFile writes a file next to its path, and renames it.
+func placeFile(files durable.FS, path string, text []byte, mode fs.FileMode) error {
 	part := filepath.Join(filepath.Dir(path), ".etcd-restore-"+filepath.Base(path)+".part")
-	if err := errors.Join(files.RemoveAll(part), files.WriteFile(part, text), files.Chmod(part, info.Mode().Perm())); err != nil {
+	if err := errors.Join(files.RemoveAll(part), files.WriteFile(part, text), files.Chmod(part, mode)); err != nil {
 		return errors.Join(err, files.RemoveAll(part))
 	}
 	if err := os.Rename(part, path); err != nil {

@@ -75,6 +75,9 @@ func NewNode(facts *node.Facts, host kubeadm.Node, clusterID string) *Node {
 // Preview describes a task. It changes nothing.
 func (n *Node) Preview(ctx context.Context, t Task) Preview {
 	p, err := n.plan(ctx, t)
+	if err == nil {
+		err = n.checkUseless(p)
+	}
 	if err != nil {
 		return Preview{Error: err.Error(), Hint: hint.Of(err)}
 	}
@@ -102,12 +105,22 @@ func (n *Node) Do(ctx context.Context, t Task) (kept string, err error) {
 	if p.Loses != "" && !t.AcceptsLoss { // not in the digest, because a running etcd changes the revisions in the text
 		return "", fmt.Errorf("%w: the node has changed since the preview, and the cluster would now lose %s", ErrRefused, p.Loses)
 	}
+
+	kept, err = p.carryOut(ctx, runs.Path)
+	if err != nil && ctx.Err() == nil && t.Do.Traits().Starts { // other actions can fail for causes outside the node
+		_ = n.NoteUseless(ctx, []Task{t}) // without the record, the start is only offered again
+	}
+	return kept, err
+}
+
+// carryOut does the work. It keeps copies of changed files below the directory runs.
+func (p *Plan) carryOut(ctx context.Context, runs string) (kept string, err error) {
 	if !slices.Contains(p.Consents(), Reconfigure) {
 		return "", p.Do(ctx, "")
 	}
 
-	keep := filepath.Join(runs.Path, node.KeptPrefix+notation.RandomRunID(time.Now()))
-	if err := errors.Join(durable.FS{}.Mkdir(keep), durable.FS{}.SyncDir(runs.Path)); err != nil {
+	keep := filepath.Join(runs, node.KeptPrefix+notation.RandomRunID(time.Now()))
+	if err := errors.Join(durable.FS{}.Mkdir(keep), durable.FS{}.SyncDir(runs)); err != nil {
 		return "", fmt.Errorf("create a directory for copies: %w", err)
 	}
 	err = p.Do(ctx, keep)

@@ -29,12 +29,8 @@ func planSwap(ctx context.Context, n *Node, _ decision.DisableSwap) (*Plan, erro
 	if err != nil {
 		return nil, err
 	}
-	if len(devices) == 0 { // an earlier attempt was interrupted, or the user has turned it off
-
-		if n.kubeletWorks() {
-			kubelet.Do = doNothing
-		}
-		return kubelet, nil
+	if len(devices) == 0 {
+		return n.onlyRestart(kubelet), nil
 	}
 	before, err := bounded.ReadFile(fstab, bounded.File)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -32,6 +32,8 @@ func table() []row {
 		rowOf(planPreflight),
 
 		rowOf(planSwap),
+		rowOf(planKernel),
+		rowOf(planKubeletConfig),
 		rowOf(planHostname),
 		rowOf(planOwner),
 		rowOf(planMoveAside),

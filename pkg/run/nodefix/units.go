@@ -230,5 +230,13 @@ func planKubeletRestart(ctx context.Context, n *Node, _ decision.RestartKubelet)
 	return p, nil
 }
 
+// onlyRestart returns what remains of a repair of the kubelet whose cause an interrupted attempt or the user has removed.
+func (n *Node) onlyRestart(kubelet *Plan) *Plan {
+	if n.kubeletWorks() {
+		kubelet.Do = doNothing
+	}
+	return kubelet
+}
+
 // healthz returns the URL at which the kubelet reports its health.
 func (n *Node) healthz() string { return cmp.Or(n.Kubelet.Config.Healthz, controlplane.DefaultHealthz) }

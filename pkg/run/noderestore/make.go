@@ -294,7 +294,7 @@ func identify(ctx context.Context, f *snapshot.File, name string, skipHashCheck 
 	s := Snapshot{Path: name, Size: f.Size(), SHA256: sum, SkipHashCheck: skipHashCheck && !f.HasTrailer()}
 	s.Taken, s.Undated = contents.TimeOf(f, info)
 
-	config := kubeadm.ReadStoredConfig(ctx, f)
+	config := kubeadm.StoredConfig().Read(ctx, f)
 	s.DataDir, _ = kubeadm.DataDir(config) // "" without a valid configuration of a local etcd
 	s.DataDirOmitted = kubeadm.OmitsDataDir(config)
 	s.Kubernetes = kubeadm.Version(config)

@@ -63,7 +63,7 @@ func (s *subject) kubernetesVersion(ctx context.Context) []Finding {
 func (s *subject) isBeingUpgradedTo(ctx context.Context, version *semver.Version) bool {
 	var current *semver.Version
 	err := snapshot.Peek(ctx, datadir.DBPath(s.Facts.Data.Dir.Local), func(f *snapshot.File) error {
-		current = notation.ParseVersion(kubeadm.Version(kubeadm.ReadStoredConfig(ctx, f)))
+		current = notation.ParseVersion(kubeadm.Version(kubeadm.StoredConfig().Read(ctx, f)))
 		return nil
 	})
 	return err == nil && notation.MinorVersion(current) == notation.MinorVersion(version)

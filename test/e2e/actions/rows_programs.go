@@ -62,6 +62,42 @@ func programRows() []Row {
 			Restarts: []string{scheduler},
 		},
 		{
+			Do: decision.SetKernel{For: decision.KernelDefaults}, // the nodes share the machine's kernel, so this node only sees files
+			Break: `for setting in vm/overcommit_memory=1 vm/panic_on_oom=0 kernel/panic=60 kernel/panic_on_oops=1 \
+					kernel/keys/root_maxkeys=1000000 kernel/keys/root_maxbytes=25000000; do
+					remember "${setting//\//.}" <<<"${setting#*=}"
+					mount --bind "$notes/${setting//\//.}" "/proc/sys/${setting%=*}"
+				done
+				mkdir -p /etc/sysctl.d
+				save /var/lib/kubelet/config.yaml
+				echo 'protectKernelDefaults: true' >>/var/lib/kubelet/config.yaml
+				systemctl restart kubelet
+				await not kubelet_answers`,
+			Works: `grep -x 10 /proc/sys/kernel/panic
+				grep -x kernel.panic=10 ` + decision.KernelFile + `
+				healthy`,
+			AfterReboot: `grep -x vm.overcommit_memory=1 ` + decision.KernelFile, // the lab applies no such file
+			Repair: `restore /var/lib/kubelet/config.yaml
+				rm ` + decision.KernelFile + `
+				awk '$2 ~ "^/proc/sys/(vm|kernel)/" { print $2 }' /proc/mounts | xargs -r umount
+				systemctl restart kubelet`,
+			KillWhen: []string{`test -e ` + decision.KernelFile, `grep -x 10 /proc/sys/kernel/panic`},
+			Changes:  []string{kubelet, decision.KernelFile},
+			Crashing: []string{kubelet},
+		},
+		{
+			Do: decision.RestoreKubeletConfig{},
+			Break: `save /var/lib/kubelet/config.yaml
+				rm /var/lib/kubelet/config.yaml
+				systemctl restart kubelet
+				await not kubelet_answers`,
+			Works:    `diff <(sort /var/lib/kubelet/config.yaml) <(sort $notes/var/lib/kubelet/config.yaml); healthy`,
+			Repair:   `restore /var/lib/kubelet/config.yaml`,
+			KillWhen: []string{`test -e /var/lib/kubelet/.etcd-restore-config.yaml.part`, `test -e /var/lib/kubelet/config.yaml`},
+			Changes:  []string{kubelet, "/var/lib/kubelet/config.yaml"},
+			Crashing: []string{kubelet},
+		},
+		{
 			Do: decision.DisableSwap{}, // the nodes share the machine's swap, so this node only sees a device
 			Break: `printf '#!/bin/sh\n[ "$*" = /no-swapfile ] && umount /proc/swaps\n' | install /dev/stdin /opt/bin/swapoff
 				printf 'Filename Type Size Used Priority\n/no-swapfile file 1024 0 -2\n' >"$notes/swaps"

@@ -39,7 +39,18 @@ func (r *recovering) describe(ctx context.Context, result *remedy.Report, err er
 	r.report.State = plane.Verdict.State
 	r.report.Message = plane.Verdict.Message
 	r.protect(result)
-	return r.describeActions(result, r.describeOutcome(ctx, result, err))
+	err = r.describeOutcome(ctx, result, err)
+	r.report.describeAbsentWorkers()
+	return r.describeActions(result, err)
+}
+
+// describeAbsentWorkers sets the state that status reports after a success whose checks have accepted absent workers.
+func (r *recoveryReport) describeAbsentWorkers() {
+	if r.Outcome != remedy.Recovered || r.State == topology.StateDegraded || len(r.Check.NodeProblems) == 0 {
+		return
+	}
+	r.State = topology.StateDegraded
+	r.Message = "The control plane works, but not all workers report to it."
 }
 
 // describeOutcome adds the problems and the next steps.
@@ -210,15 +221,22 @@ func (r *recovering) describeRestore(result *remedy.Report) {
 		return
 	}
 
-	r.report.Problems = remainingProblems(result.Review.Plane)
-	if result.Review.Kind != remedy.Nothing && len(r.report.Problems) > 0 {
+	plane := result.Review.Plane
+	r.report.Problems = remainingProblems(plane)
+	if result.Review.Kind != remedy.Nothing && len(r.report.Problems) > 0 && !result.LeftOut { // for those nodes, the steps name status
 		r.report.Next = append([]string{"# to fix the remaining problems:", again}, r.report.Next...)
-		if v := result.Review.Plane.Verdict; v.State == topology.StateDegraded {
-			r.report.State = v.State
-			r.report.Message = v.Message
-			r.report.unquoted = result.Review.Plane.Unquoted()
-		}
 	}
+	if v := plane.Verdict; v.State == topology.StateDegraded {
+		r.report.State = v.State
+		r.report.Message = v.Message
+		r.report.unquoted = slices.DeleteFunc(plane.Unquoted(), func(f topology.Finding) bool { return isAnyOf(plane, f.Node, r.ExcludeNode) })
+	}
+}
+
+// isAnyOf reports whether one of some names is that of a node, of its host or of its member.
+func isAnyOf(plane *topology.ControlPlane, node string, names []string) bool {
+	n := plane.Node(node)
+	return n != nil && slices.ContainsFunc(names, func(name string) bool { return plane.Node(name) == n })
 }
 
 func (r *recovering) checkCommand(exclude []string) string {

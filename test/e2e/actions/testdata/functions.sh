@@ -54,7 +54,7 @@ is_masked() { [[ $(readlink "/etc/systemd/system/$1") == /dev/null ]]; }
 
 # etcd
 
-is_kubeadm() { [[ -e /var/lib/kubelet/config.yaml ]]; }
+is_kubeadm() { [[ -e /var/lib/kubelet/kubeadm-flags.env ]]; }
 
 etcdctl() {
 	local flags=(--dial-timeout 2s --command-timeout 2s) endpoint=http://127.0.0.11:2379

@@ -1,4 +1,4 @@
-package staticpod
+package disk
 
 import (
 	"io/fs"
@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// changed returns when the file was written or moved, whichever was later. mv does not change the
+// Changed returns when the file was written or moved, whichever was later. mv does not change the
 // modification time.
-func changed(info fs.FileInfo) time.Time {
+func Changed(info fs.FileInfo) time.Time {
 	if st, ok := info.Sys().(*syscall.Stat_t); ok {
 		if placed := time.Unix(st.Ctim.Unix()); placed.After(info.ModTime()) {
 			return placed
