@@ -28,8 +28,8 @@ func TestSize(t *testing.T) {
 		requests  int64 // that the large cluster may add
 		has       string
 	}{
-		{"status SSH", 0, 400, 0, "6 workers are not ready"},
-		{"status", 0, 3000, 100, "HEALTHY"}, // it waits for its pod
+		{"status SSH", 0, 1400, 0, "6 workers in all are not ready"},
+		{"status", 0, 4000, 100, "the check Nodes fails"}, // it waits for its pod
 		{"check SSH", 4, 1000, 0, "6 workers in all are not ready"},
 		{"plan s.db SSH", 0, 1000, 0, "the whole namespace payroll"},
 		{"plan cp1:/root/s.db SSH", 0, 100, 0, "Restored: 522 pods, 6 nodes"},

@@ -26,6 +26,7 @@ type Rounds struct {
 
 	nodes   *Nodes
 	run     string
+	quick   bool // the members do not hash their data
 	memory  proof.HashMemory
 	hashed  []proof.Facts // the last answers with hashes
 	lister  int           // index of the node that lists the Nodes
@@ -47,7 +48,10 @@ func (c *Rounds) Check(ctx context.Context, scope proof.Scope) (*proof.Report, e
 // Facts returns the facts of the nodes in All, followed by an entry for each node that was not reached.
 func (c *Rounds) Facts(ctx context.Context, excluded []string) ([]proof.Facts, error) {
 	facts, errs := c.nodes.facts(ctx, nodeapi.FactsRequest{Run: c.run, TryPod: c.TryPod}, c.lister)
-	c.addHashes(ctx, facts, excluded)
+	if !c.quick {
+		c.addHashes(ctx, facts, excluded)
+	}
+
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -102,6 +106,8 @@ func (c *Rounds) Evaluate(ctx context.Context, facts []proof.Facts, scope proof.
 	c.addNodes(ctx, facts, scope.Excluded)
 	scope.OwnPods = HelperPods(c.nodes)
 	scope.TriedPod = c.TryPod
+	scope.Quick = c.quick
+
 	report := proof.Evaluate(facts, scope)
 	if scope.Before == nil || c.run == "" || c.readOld || !slices.ContainsFunc(report.NodeProblems, func(p proof.NodeProblem) bool { return p.Worker }) {
 		return report

@@ -35,7 +35,7 @@ func TestSituations(t *testing.T) {
 			f.Plane, f.PlanErr = plane, plane.Check()
 
 			check := proof.Evaluate(checkFacts(in, plane), proof.Scope{})
-			check.Results = append(check.Results, proof.StatusResult(v.State, v.Message, ""))
+			check.AddStatus(v.State, v.Message, "")
 			if err, healthy := check.Err(), v.State == topology.StateHealthy; healthy && errors.Is(err, proof.ErrFailed) || !healthy && err == nil {
 				t.Errorf("status is %s, but check: %+v", v.State, check.Results)
 			}

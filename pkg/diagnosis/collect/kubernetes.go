@@ -97,6 +97,12 @@ func kubeNode(n *corev1.Node) topology.KubeNode {
 	for _, a := range n.Status.Addresses {
 		k.Addresses = append(k.Addresses, a.Address)
 	}
+	for _, c := range n.Status.Conditions {
+		isPressure := c.Type == corev1.NodeDiskPressure || c.Type == corev1.NodeMemoryPressure || c.Type == corev1.NodePIDPressure
+		if isPressure && c.Status == corev1.ConditionTrue {
+			k.Pressures = append(k.Pressures, string(c.Type))
+		}
+	}
 	k.Tainted = slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == topology.ControlPlaneLabel })
 	return k
 }

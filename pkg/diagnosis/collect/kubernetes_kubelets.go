@@ -3,7 +3,6 @@ package collect
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"k8s.io/client-go/kubernetes"
@@ -15,8 +14,7 @@ import (
 // kubeletsTimeout is the time limit for one page of kubelets.
 const kubeletsTimeout = 3 * time.Second
 
-// AskKubelets adds to k the versions of all kubelets, and the number of workers that are not ready. Its cost grows with the
-// cluster. It stores its error in k.Errors.
+// AskKubelets adds to k the versions of all kubelets. Its cost grows with the cluster. It stores its error in k.Errors.
 func AskKubelets(ctx context.Context, client kubernetes.Interface, k *topology.Kubernetes) {
 	all, err := kubeapi.Kubelets(ctx, client, kubeletsTimeout)
 	if err != nil {
@@ -24,11 +22,8 @@ func AskKubelets(ctx context.Context, client kubernetes.Interface, k *topology.K
 		return
 	}
 	k.Kubelets = map[string]string{}
-	k.UnreadyWorkers = 0
+
 	for _, kubelet := range all {
 		k.Kubelets[kubelet.Node] = kubelet.Version
-		if !kubelet.Ready && !slices.ContainsFunc(k.Nodes, func(n topology.KubeNode) bool { return n.Name == kubelet.Node }) {
-			k.UnreadyWorkers++
-		}
 	}
 }

@@ -73,7 +73,7 @@ func (c *ControlPlane) allWell() *decision.Decision {
 	}
 
 	a.Append(c.uncompared())
-	a.Say(c.versionSentences(), c.readinessUnknown(), c.cacheUnknown(), c.unreadyWorkers(), c.neverWritten())
+	a.Say(c.versionSentences(), c.readinessUnknown(), c.cacheUnknown(), c.pressureSentence(), c.neverWritten())
 	if c.Verdict.Voters == 2 {
 		a.Say("With two members, the loss of either one stops the cluster: add a third one soon.")
 	}
@@ -157,14 +157,14 @@ func (c *ControlPlane) isNearlyFull() bool {
 	return slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.State == Serving && n.Report.Data.QuotaUse > safety.NearlyFull })
 }
 
-// full returns the report of a serving member whose database is full, or nil.
-func (c *ControlPlane) full() *Report {
+// full returns the report of the serving member with the fullest database, if etcd refuses writes. Otherwise it returns nil.
+func (c *ControlPlane) full() (fullest *Report) {
 	for _, n := range c.votersIn(Serving) {
-		if n.Report.full() {
-			return n.Report
+		if r := n.Report; r.full() && (fullest == nil || r.Data.QuotaUse > fullest.Data.QuotaUse) {
+			fullest = r
 		}
 	}
-	return nil
+	return fullest
 }
 
 // follows reports whether the leader that a member reports proves a quorum, although too few members
@@ -199,7 +199,7 @@ func (c *ControlPlane) readyInKubernetes(n *Node) bool {
 // node that serves but was not asked need none.
 func (c *ControlPlane) isProblem(f Finding) bool {
 	switch f.Kind {
-	case Excluded, KubernetesPartly, patchesDiffer, dataOfOtherCA:
+	case Excluded, KubernetesPartly, patchesDiffer, dataOfOtherCA, underPressure:
 		return false
 	case DataDirDiffers, staleURL:
 		return len(f.steps) > 0
@@ -250,16 +250,6 @@ func (c *ControlPlane) fixFindings() (a advice) {
 
 // fix returns the advice that fixes a finding.
 func (f Finding) fix() advice { return taking(f.steps...) }
-
-// unreadyWorkers returns a sentence about the workers that are not ready, or "". They do not affect the state of the control
-// plane, but the command check includes them.
-func (c *ControlPlane) unreadyWorkers() string {
-	k := c.Kubernetes
-	if k == nil || k.Unproven || k.UnreadyWorkers == 0 {
-		return ""
-	}
-	return fmt.Sprintf(" But %d %s not ready: run check for the details.", k.UnreadyWorkers, english.PluralWord(k.UnreadyWorkers, "worker is", "workers are"))
-}
 
 // addressOf returns the address of a node in Kubernetes, or "".
 func (c *ControlPlane) addressOf(name string) string {

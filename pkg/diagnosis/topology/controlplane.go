@@ -132,7 +132,7 @@ func New(input Input, choice Choice) (*ControlPlane, error) {
 		c.Nodes[i].State = c.stateOf(&c.Nodes[i])
 	}
 
-	if err := c.exclude(choice.Exclude); err != nil {
+	if err := c.exclude(choice); err != nil {
 		return nil, err
 	}
 	c.markDestroyed(choice.Destroyed)

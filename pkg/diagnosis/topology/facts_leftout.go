@@ -12,8 +12,12 @@ import (
 )
 
 // exclude marks the nodes that the restore leaves out.
-func (c *ControlPlane) exclude(names []string) error {
-	for _, name := range names {
+func (c *ControlPlane) exclude(choice Choice) error {
+	for _, name := range choice.Exclude {
+		if choice.Workers && c.isWorker(name) {
+			continue
+		}
+
 		if c.Node(name) == nil && c.mayHaveLeftOut(name) {
 			c.Nodes = append(c.Nodes, Node{Name: name, State: NotAsked})
 		}
@@ -25,6 +29,15 @@ func (c *ControlPlane) exclude(names []string) error {
 		n.Excluded = true
 	}
 	return nil
+}
+
+// isWorker reports whether Kubernetes has a Node with this name outside the control plane.
+func (c *ControlPlane) isWorker(name string) bool {
+	if c.Kubernetes == nil || c.Node(name) != nil {
+		return false
+	}
+	_, has := c.Kubernetes.Kubelets[name]
+	return has
 }
 
 // mayHaveLeftOut reports whether a restore may have removed a name from the member list. Its command line stays valid, so that

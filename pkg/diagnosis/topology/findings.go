@@ -141,6 +141,8 @@ func (c *ControlPlane) findAbout(n *Node) {
 	}
 
 	c.findUnregistered(n)
+	c.findPressure(n)
+
 	if n.Ready != nil && !*n.Ready && n.State != Unreached && n.State != NoReport {
 		c.mention(n, NodeNotReady, fmt.Sprintf("Kubernetes reports that %s is not ready", n.Name))
 	}

@@ -122,8 +122,7 @@ type Kubernetes struct {
 	JoinAuthorities []string   `json:"joinAuthorities,omitempty"` // SHA-256 of the public keys of the CAs in kube-public/cluster-info; absent if they are not known
 	Unlabeled       []KubeNode `json:"unlabeledNodes,omitempty"`  // run a pod of the control plane, but lack its label
 
-	Kubelets       map[string]string `json:"-"` // versions by the names of all nodes; nil if they are not known
-	UnreadyWorkers int               `json:"-"` // 0 if the kubelets are not known
+	Kubelets map[string]string `json:"-"` // versions by the names of all nodes; nil if they are not known
 
 	EtcdServers []string `json:"-"` // for the API servers, in kubeadm's configuration; nil for kubeadm's default
 
@@ -137,6 +136,8 @@ type KubeNode struct {
 	Ready     bool     `json:"ready"`
 	Addresses []string `json:"addresses"`
 	Tainted   bool     `json:"tainted,omitempty"` // it has the taint of the control plane
+
+	Pressures []string `json:"pressures,omitempty"` // the conditions for which its kubelet evicts pods, such as DiskPressure
 }
 
 // EtcdPod is the mirror pod of an etcd.
@@ -153,6 +154,7 @@ type EtcdPod struct {
 // Choice contains the user's decisions for cases in which the sources disagree.
 type Choice struct {
 	Exclude []string // nodes that are left out
+	Workers bool     // Exclude may also name workers, which only the checks see
 	Members string   // NAME=URL,...; replaces all other sources
 
 	Destroyed []string // members that will never run with their data again: names, hosts, peer URLs or IDs

@@ -29,8 +29,30 @@ func thenLookAgain(steps []step) []step {
 	return append(steps, lookAgain())
 }
 
-// Judge returns the advice for the first condition that applies.
+// Judge returns the advice for the first condition that applies. If the node is the whole control plane, it
+// also has the problems that status finds.
 func (r *Report) Judge(runs []Run) Advice {
+	a := r.judgeAlone(runs)
+	if !r.Root || !r.Role.HasEtcd() || !r.Role.HasAPIServer() || len(r.Data.Members) != 1 {
+		return a
+	}
+
+	whole, err := New(Input{Time: r.Time, Answers: []Answer{{Host: r.Hostname, Report: r, Runs: runs}}}, Choice{})
+	if err != nil {
+		return a
+	}
+	isBroken := whole.Verdict.State == StateDown || whole.Verdict.State == StateDegraded // the other states can depend on a kubeconfig
+	if !isBroken || whole.Verdict.State == a.State {
+		return a
+	}
+	if a.State == StateHealthy {
+		a.Steps = byRecover()
+	}
+	return Advice{whole.Verdict.State, whole.Verdict.Message, a.Steps}
+}
+
+// judgeAlone returns the advice from the facts that need no other node.
+func (r *Report) judgeAlone(runs []Run) Advice {
 	a := r.firstAdvice(runs)
 	if a.State == StateHealthy && r.Health.hasSlowDisk() {
 		a.State = StateDegraded

@@ -30,6 +30,8 @@ type Verdict struct {
 	Salvage   *Salvage `json:"salvage,omitempty"` // if no quorum serves
 	Snapshots []Loss   `json:"snapshots"`
 
+	Unchecked []string `json:"unchecked,omitempty"` // the checks of the command check that have no result, if the members are healthy
+
 	// If the steps have a restore: the other sources that the nodes know.
 	Archive string `json:"-"` // URL, with the moment before an empty cluster began
 	Older   *Found `json:"-"` // the newest data in another directory

@@ -23,7 +23,13 @@ func tryPod(ctx context.Context, client *apiserver.Client) *Admission {
 
 // admission checks that no API server refuses all pods because it cannot call a webhook. No other error fails the check.
 func (e *evaluation) admission(f *finding) {
+	if e.scope.Quick {
+		f.notRun = "it calls webhooks"
+		return
+	}
+
 	f.notRun = noWitness
+
 	for _, n := range e.serving() {
 		switch a := n.API.Admission; {
 		case a == nil:

@@ -15,8 +15,10 @@ import (
 // next is the hint for problems of members. status considers all members, because the right step for
 // one member depends on the others.
 func (e *evaluation) next() string {
-	return "see what to do: " + hint.Plugin("status").For(e.scope.Hints)
+	return seeStatus + hint.Plugin("status").For(e.scope.Hints)
 }
+
+const seeStatus = "see what to do: "
 
 // members checks that all members return the same list, without learners and members that were never
 // started. After a restore, it compares them with the plan.
@@ -176,6 +178,11 @@ func (e *evaluation) nameOf(member string) string {
 // hashes checks that all members have the same keys. Hashes of one revision also differ if one member
 // was compacted in the meantime: such hashes cannot be compared.
 func (e *evaluation) hashes(f *finding) {
+	if e.scope.Quick {
+		f.notRun = "it delays writes"
+		return
+	}
+
 	var all []Hash
 	for _, n := range e.etcds {
 		all = append(all, n.Hashes...)

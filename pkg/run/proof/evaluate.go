@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/host/apiserver"
 	"github.com/etcd-restore/etcd-restore/pkg/kube/contents"
 )
@@ -18,6 +19,7 @@ type Scope struct {
 	Hints    hint.Target // for the commands in the results
 	OwnPods  int         // number of helper pods that the checking command uses
 	TriedPod bool        // the nodes were asked to create a pod as a dry run
+	Quick    bool        // they were asked for neither that nor their hashes, and both checks are listed as not run
 
 	Before *contents.NodeEvidence // workers that it shows as absent do not fail a check; nil: all workers have to report
 }
@@ -58,12 +60,12 @@ func Evaluate(facts []Facts, scope Scope) *Report {
 		{"Run", e.run != nil || len(e.open()) > 0, e.finished},
 		{"Members", true, e.members},
 		{"Leader", true, e.leader},
-		{"HashKV", true, e.hashes},
+		{topology.HashCheck, true, e.hashes},
 		{"Alarms", true, e.alarms},
 		{"Revision", e.run != nil, e.revision},
 		{"Compacted", e.run != nil, e.compacted},
 		{"APIServers", e.hasServers, e.servers},
-		{"Admission", e.hasServers && scope.TriedPod, e.admission},
+		{"Admission", e.hasServers && (scope.TriedPod || scope.Quick), e.admission},
 		{"Controllers", e.hasServers, e.controllers},
 		{"Nodes", e.hasServers, e.nodes},
 		{"DataDir", e.hasServers && e.hasEtcds, e.dataDir},

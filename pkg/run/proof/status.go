@@ -1,16 +1,40 @@
 package proof
 
-import "github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+import (
+	"slices"
+	"strings"
 
-// StatusResult returns the verdict of status as the result of a check.
-func StatusResult(state, message, next string) Result {
-	r := Result{Check: "Status", State: Failed, Evidence: state + ": " + message, Next: next}
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
+)
+
+// This file joins the checks and the verdict of status, so that neither contradicts the other.
+
+// ForVerdict returns what the checks add to a healthy verdict.
+func (r *Report) ForVerdict() (k topology.Checks) {
+	for _, result := range r.Results {
+		switch result.State {
+		case Failed:
+			failed := topology.FailedCheck{Name: result.Check, Evidence: result.Evidence}
+			if !strings.HasPrefix(result.Next, seeStatus) {
+				failed.Next = result.Next
+			}
+			k.Failed = append(k.Failed, failed)
+		case Unknown, NotRun:
+			k.Unchecked = append(k.Unchecked, result.Check)
+		}
+	}
+	return k
+}
+
+// AddStatus adds the verdict of status as the first check. next is "" if another check has the hint.
+func (r *Report) AddStatus(state, message, next string) {
+	status := Result{Check: "Status", State: Failed, Evidence: state + ": " + message, Next: next}
 	switch state {
 	case topology.StateHealthy:
-		r.State = OK
-		r.Next = ""
+		status.State = OK
+		status.Next = ""
 	case topology.StateUnknown:
-		r.State = Unknown
+		status.State = Unknown
 	}
-	return r
+	r.Results = slices.Insert(r.Results, 0, status)
 }

@@ -25,8 +25,9 @@ import (
 // advice writes commands that the user can paste, with the flags for the same nodes.
 type advice struct {
 	*cli.ClusterOptions
-	members string // value of --members
-	source  string // argument of recover; "" if it needs none
+	members string   // value of --members
+	exclude []string // values of --exclude-node
+	source  string   // argument of recover; "" if it needs none
 
 	again func(exclude, destroyed []string) hint.Command // repeats recover, with further nodes; nil for status
 }
@@ -304,18 +305,6 @@ func hostOf(plane *topology.ControlPlane, name string) string {
 		return ""
 	}
 	return u.Hostname()
-}
-
-// withHosts adds the hosts of these nodes, because a node that was not reached is only known by its
-// host.
-func withHosts(plane *topology.ControlPlane, names []string) []string {
-	all := slices.Clone(names)
-	for _, name := range names {
-		if host := hostOf(plane, name); host != "" && host != name {
-			all = append(all, host)
-		}
-	}
-	return all
 }
 
 // PlanAgain returns the command that makes a new plan with the choices of a stored one.

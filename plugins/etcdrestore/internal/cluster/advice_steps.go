@@ -35,7 +35,7 @@ func (o advice) command(plane *topology.ControlPlane, s decision.Step, saved str
 	case decision.Wait:
 		return o.wait(plane, a.Watch)
 	case decision.Check:
-		return hint.Plugin("check").For(o)
+		return hint.Plugin("check").List("exclude-node", o.exclude).For(o)
 	}
 	return o.changeCommand(plane, s, saved)
 }

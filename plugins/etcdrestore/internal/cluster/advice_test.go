@@ -10,6 +10,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/output"
+	"github.com/etcd-restore/etcd-restore/test/support/fleettest"
 	"github.com/etcd-restore/etcd-restore/test/support/kit"
 	"github.com/etcd-restore/etcd-restore/test/support/topologytest"
 )
@@ -102,7 +103,7 @@ func TestLeftOutByHost(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := withHosts(plane, []string{"cp2"}), []string{"cp2", "10.0.0.2"}; !slices.Equal(got, want) {
+	if got, want := fleettest.New().Scope(plane, []string{"cp2"}).Excluded, []string{"cp2", "10.0.0.2"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
-	"github.com/etcd-restore/etcd-restore/pkg/cluster/fleet"
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
@@ -94,17 +93,11 @@ func (o *CheckOptions) Run(ctx context.Context, run string) error {
 	rounds.TryPod = true
 	answered := o.Waiting("the nodes to answer")
 	report, err := o.Until(ctx, func(ctx context.Context) (*proof.Report, error) {
-		facts, err := rounds.Facts(ctx, o.ExcludeNode)
+		plane, report, err := nodes.Observe(ctx, rounds, o.ExcludeNode)
 		if err != nil {
 			return nil, err
 		}
-		status, plane, err := o.status(ctx, nodes, facts)
-		if err != nil {
-			return nil, err
-		}
-
-		report := rounds.Evaluate(ctx, facts, proof.Scope{Excluded: withHosts(plane, o.ExcludeNode), Hints: o.Hints()})
-		report.Results = slices.Insert(report.Results, 0, status)
+		report.AddStatus(plane.Verdict.State, plane.Verdict.Message, o.next(plane))
 		return report, nil
 	})
 	answered()
@@ -118,27 +111,17 @@ func (o *CheckOptions) Run(ctx context.Context, run string) error {
 	return report.Err()
 }
 
-// status returns the verdict of the command status as the first check. Only status gives advice, so
-// that there are no contradictions.
-func (o *CheckOptions) status(ctx context.Context, f *fleet.Fleet, facts []proof.Facts) (proof.Result, *topology.ControlPlane, error) {
-	request := fleet.SurveyRequest{Choice: topology.Choice{Exclude: o.ExcludeNode}, Compare: true, OnlyShown: true}
-	for _, n := range facts {
-		request.Hashes = append(request.Hashes, n.Hashes...)
+// next returns the hint for the verdict of status, or "" if another check has it. Only status gives advice about the members,
+// so that there are no contradictions.
+func (o *CheckOptions) next(plane *topology.ControlPlane) string {
+	onlyChecks := slices.ContainsFunc(plane.Findings, func(f topology.Finding) bool { return f.Kind == topology.CheckFailed })
+	if onlyChecks || onlyUpgradeIsAtRisk(plane) {
+		return ""
 	}
-
-	plane, err := f.Survey(ctx, request)
-	if err != nil {
-		return proof.Result{}, nil, err
-	}
-
-	next := hint.Plugin("status").For(o)
 	if steps := (advice{ClusterOptions: o.ClusterOptions}).Commands(plane); len(steps) == 1 || plane.Verdict.OnlyChecked {
-		next = strings.Join(steps, "; ")
+		return strings.Join(steps, "; ")
 	}
-	if onlyUpgradeIsAtRisk(plane) {
-		next = "" // the check DataDir has the command
-	}
-	return proof.StatusResult(plane.Verdict.State, plane.Verdict.Message, next), plane, nil
+	return hint.Plugin("status").For(o)
 }
 
 // onlyUpgradeIsAtRisk reports whether all members serve, and each problem is older data that the next upgrade would use.

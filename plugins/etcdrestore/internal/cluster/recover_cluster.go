@@ -45,13 +45,13 @@ func (r *recovering) StopEtcd(ctx context.Context, host string) error {
 func (r *recovering) Checks(plane *topology.ControlPlane, exclude []string) func(context.Context) (*proof.Report, error) {
 	rounds := r.fleet.Rounds("")
 	rounds.TryPod = true
-	scope := proof.Scope{Excluded: withHosts(plane, exclude), Hints: r.Hints()}
+	scope := r.fleet.Scope(plane, exclude)
 	return func(ctx context.Context) (*proof.Report, error) { return rounds.Check(ctx, scope) }
 }
 
 // Verify implements remedy.Cluster.
 func (r *recovering) Verify(ctx context.Context, plane *topology.ControlPlane, exclude []string) (*proof.Report, error) {
-	report, err := prove(ctx, &r.ClusterOptions, r.fleet, "", withHosts(plane, exclude), r.begun)
+	report, err := prove(ctx, &r.ClusterOptions, r.fleet, "", r.fleet.Scope(plane, exclude).Excluded, r.begun)
 	if err != nil {
 		return report, output.WithHint(fmt.Errorf("the fix was applied, but is not verified: %w", err), "check again: %s", r.checkCommand(exclude))
 	}

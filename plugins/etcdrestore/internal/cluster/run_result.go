@@ -60,7 +60,7 @@ func finish(ctx context.Context, o *cli.ClusterOptions, f *fleet.Fleet, result *
 			r.Excluded = notation.ListField(excluded)
 		}
 
-		r.Check, err = prove(ctx, o, f, result.Run, withHosts(plane, excluded), result.Stopped)
+		r.Check, err = prove(ctx, o, f, result.Run, f.Scope(plane, excluded).Excluded, result.Stopped)
 		if err != nil {
 			again := hint.Plugin("check", result.Run).Flag("exclude-node", excluded...)
 			err = output.WithHint(fmt.Errorf("the restore is complete, but not verified: %w", err), "check again: %s", again.For(o))

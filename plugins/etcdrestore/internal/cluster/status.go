@@ -31,8 +31,9 @@ server, and inconsistencies between the nodes, Kubernetes and etcd. Without a
 quorum, it recommends the fix with the least data loss. For each SNAPSHOT, it
 shows what a restore would lose.
 
-It compares the data of healthy members if the database is smaller than 64 MB.
-With more data, the comparison would delay writes, so only "check" does it.
+If all members are healthy, it also runs the checks of "check", and names those
+that it leaves out: it calls no webhooks, and only compares the members' data
+below 64 MB, because the comparison delays writes.
 
 The exit code is 0 in all states. In JSON, verdict.state is healthy, degraded,
 down, split (split brain), lost (etcd runs without the cluster's data),
@@ -120,7 +121,7 @@ func (o *StatusOptions) Run(ctx context.Context) error {
 
 // diagnose returns the state of the control plane, with the next steps.
 func (o *StatusOptions) diagnose(ctx context.Context, f *fleet.Fleet) (clusterStatus, error) {
-	plane, err := f.Survey(ctx, fleet.SurveyRequest{Choice: o.Choice(), Timeout: o.Timeout, Snapshots: o.Snapshots, Compare: true, Hashes: o.hashes, OnlyShown: true})
+	plane, err := f.Status(ctx, fleet.SurveyRequest{Choice: o.Choice(), Timeout: o.Timeout, Snapshots: o.Snapshots, Compare: true, Hashes: o.hashes, OnlyShown: true})
 	if err != nil {
 		return clusterStatus{}, err
 	}
@@ -170,7 +171,7 @@ func (o *StatusOptions) Commands(plane *topology.ControlPlane) []string {
 // advisor returns the writer of commands, with the backup that a restore by recover needs.
 func (o *StatusOptions) advisor(plane *topology.ControlPlane) advice {
 	v := plane.Verdict
-	advisor := advice{ClusterOptions: &o.ClusterOptions, members: o.Members}
+	advisor := advice{ClusterOptions: &o.ClusterOptions, members: o.Members, exclude: o.ExcludeNode}
 	switch _, without := remedy.RestoreWithout(plane); {
 	case remedy.Choose(plane, len(o.Snapshots) > 0).Kind != remedy.Restore && !without:
 	case plane.BestSnapshot() != "":

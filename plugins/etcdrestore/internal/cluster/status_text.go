@@ -66,9 +66,7 @@ func (s clusterStatus) headWords(p *output.Page) {
 		p.Fact("API server:", "%s", clip(s.KubernetesErr, 2*(output.Columns-output.LabelWidth)))
 	}
 
-	if s.Kubernetes == nil && !s.onlyEtcd && s.Verdict.State == topology.StateHealthy {
-		p.Fact("Not checked:", "workers and kubeadm's configuration; run check for these")
-	}
+	p.Fact("Not checked:", "%s", results.Unchecked(s.Verdict.Unchecked, "check"))
 	if s.ClusterID != "" {
 		p.Fact("etcd:", "cluster %s", s.ClusterID)
 	}

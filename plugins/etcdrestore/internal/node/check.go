@@ -3,11 +3,11 @@ package node
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/etcd-restore/etcd-restore/pkg/base/hint"
+	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
@@ -66,15 +66,7 @@ func (o *NodeCheckOptions) Validate() error {
 // Run runs the checks that are possible on this node.
 func (o *NodeCheckOptions) Run(ctx context.Context, run string) error {
 	o.memory = &proof.HashMemory{}
-	report, err := o.Until(ctx, func(ctx context.Context) (*proof.Report, error) {
-		facts, status, err := o.gather(ctx, run)
-		if err != nil {
-			return nil, err
-		}
-		report := proof.Evaluate([]proof.Facts{facts}, proof.Scope{})
-		report.Results = slices.Insert(report.Results, 0, status)
-		return report, nil
-	})
+	report, err := o.Until(ctx, func(ctx context.Context) (*proof.Report, error) { return o.round(ctx, run) })
 	if err != nil {
 		return err
 	}
@@ -85,19 +77,27 @@ func (o *NodeCheckOptions) Run(ctx context.Context, run string) error {
 	return report.Err()
 }
 
-// gather returns the facts for the checks, and the verdict of node status.
-func (o *NodeCheckOptions) gather(ctx context.Context, run string) (proof.Facts, proof.Result, error) {
+// round runs the checks once. The first result is the verdict of node status.
+func (o *NodeCheckOptions) round(ctx context.Context, run string) (*proof.Report, error) {
 	seen, err := o.Look(ctx)
 	if err != nil {
-		return proof.Facts{}, proof.Result{}, err
+		return nil, err
+	}
+	facts, err := proof.Gather(ctx, proof.Request{Facts: seen, Node: o.Node(), Run: run, Kubeconfigs: o.kubeconfigs(), Alone: true, Memory: o.memory})
+	if err != nil {
+		return nil, err
 	}
 
-	v := newNodeStatus(seen, o.Program).Verdict
+	report := proof.Evaluate([]proof.Facts{facts}, proof.Scope{})
+	status := newNodeStatus(seen, o.Program)
+	v := status.judge(o.Program, report.ForVerdict())
 	next := hint.Plugin("node status").For(o)
-	if len(v.Next) == 1 {
+	switch {
+	case status.Verdict.State == topology.StateHealthy: // the check that has failed has the hint
+		next = ""
+	case len(v.Next) == 1:
 		next = v.Next[0]
 	}
-
-	facts, err := proof.Gather(ctx, proof.Request{Facts: seen, Node: o.Node(), Run: run, Kubeconfigs: o.kubeconfigs(), Alone: true, Memory: o.memory})
-	return facts, proof.StatusResult(v.State, v.Message, next), err
+	report.AddStatus(v.State, v.Message, next)
+	return report, nil
 }

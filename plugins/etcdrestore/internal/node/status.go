@@ -14,6 +14,7 @@ import (
 	"github.com/etcd-restore/etcd-restore/pkg/host/node"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeapi"
 	"github.com/etcd-restore/etcd-restore/pkg/link/nodeserver"
+	"github.com/etcd-restore/etcd-restore/pkg/run/proof"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/cli"
 	"github.com/etcd-restore/etcd-restore/plugins/etcdrestore/internal/results"
 	"github.com/etcd-restore/etcd-restore/plugins/internal/command"
@@ -43,9 +44,28 @@ unfinished or unknown.`,
 			if err != nil {
 				return err
 			}
-			return o.Print(o.Streams.Out, newNodeStatus(facts, o.Program))
+			status, err := o.status(cmd.Context(), facts)
+			if err != nil {
+				return err
+			}
+			return o.Print(o.Streams.Out, status)
 		},
 	}
+}
+
+// status returns the result of node status. Its verdict is only healthy if no quick check fails.
+func (o *NodeOptions) status(ctx context.Context, facts *node.Facts) (nodeStatus, error) {
+	s := newNodeStatus(facts, o.Program)
+	if s.Verdict.State != topology.StateHealthy || o.RootFS != "" {
+		return s, nil
+	}
+
+	var all []proof.Facts
+	if gathered, err := proof.Gather(ctx, proof.Request{Facts: facts, Node: o.Node(), Kubeconfigs: o.kubeconfigs()}); err == nil {
+		all = append(all, gathered) // otherwise each check is unknown
+	}
+	s.Verdict = s.judge(o.Program, proof.Evaluate(all, proof.Scope{Quick: true}).ForVerdict())
+	return s, ctx.Err()
 }
 
 // Here describes the role of this machine in a cluster.
@@ -61,7 +81,8 @@ func Locate(ctx context.Context, o *NodeOptions) (Here, error) {
 	if err != nil {
 		return Here{}, err
 	}
-	return Here{Name: facts.Hostname, Planeless: facts.Planeless(), Verdict: newNodeStatus(facts, o.Program).Verdict}, nil
+	status, err := o.status(ctx, facts)
+	return Here{Name: facts.Hostname, Planeless: facts.Planeless(), Verdict: status.Verdict}, err
 }
 
 // nodeStatus is the output of node status -o json.
@@ -87,14 +108,14 @@ func newNodeStatus(f *node.Facts, program string) nodeStatus {
 		Report:   status.Report,
 		Runs:     runsStatus{Path: f.Runs.Path, Error: status.Runs.Error, Total: len(f.Runs.Runs), Unfinished: append([]nodeapi.Run{}, status.Runs.Unfinished...)},
 	}
-	s.Verdict = s.judge(program)
+	s.Verdict = s.judge(program, topology.Checks{})
 	return s
 }
 
 // judge returns the verdict on a node, with commands for this node.
-func (s *nodeStatus) judge(program string) results.Verdict {
-	advice := s.Judge(nodeapi.UnfinishedRuns(s.Runs.Unfinished))
-	v := results.Verdict{State: advice.State, Message: advice.Message, Next: []string{}}
+func (s *nodeStatus) judge(program string, checks topology.Checks) results.Verdict {
+	advice := s.Judge(nodeapi.UnfinishedRuns(s.Runs.Unfinished)).WithChecks(checks)
+	v := results.Verdict{State: advice.State, Message: advice.Message, Next: []string{}, Unchecked: checks.Unchecked}
 	for _, step := range (decision.Reader{}).List(advice.Steps) {
 		v.Next = append(v.Next, s.command(hint.Target{Program: program}, step))
 	}
@@ -119,7 +140,10 @@ func (s *nodeStatus) command(t hint.Target, step decision.Step) string {
 		return hint.OnNode("status").For(t)
 	case decision.Wait:
 		return hint.OnNode("status").For(t)
+	case decision.Check:
+		return hint.OnNode("check").For(t)
 	case decision.Save:
+
 		return save.For(t)
 	case decision.SalvageHere:
 		return save.Flag("source", "data-dir").When(a.Partial, "allow-partial").For(t)

@@ -331,7 +331,7 @@ func TestVerdict(t *testing.T) {
 		},
 		"API server down": {
 			func(f *node.Facts) { f.Runtime.Pods[1] = pod("kube-apiserver", cri.Container{State: cri.Exited}) },
-			topology.StateDegraded, "kube-apiserver", "recover --local",
+			topology.StateDown, "kube-apiserver", "recover --local",
 		},
 		"a member of several is down": {func(f *node.Facts) {
 			*f = *dead(t)
