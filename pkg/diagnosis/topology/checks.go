@@ -3,6 +3,7 @@ package topology
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/dustin/go-humanize/english"
 
@@ -72,6 +73,6 @@ func (a Advice) WithChecks(k Checks) Advice {
 	if a.State != StateHealthy || len(k.Failed) == 0 {
 		return a
 	}
-	message := fmt.Sprintf("etcd is serving, but %s: %s.", k.clause(), k.Failed[0].Evidence)
+	message := fmt.Sprintf("etcd is serving, but %s: %s.", k.clause(), strings.TrimSuffix(k.Failed[0].Evidence, "."))
 	return Advice{StateDegraded, message, []step{do(decision.Check{})}}
 }

@@ -114,7 +114,7 @@ func (c *ControlPlane) otherSources() (all []source) {
 	}
 	salvage, snapshot := best.node.salvageOlder(best.dir.Path)
 	return append(all, source{
-		clause:   fmt.Sprintf("%s has older etcd data in %s, at revision %d", best.node.Name, best.dir.Path, best.dir.Revision),
+		clause:   fmt.Sprintf("%s has other etcd data in %s, at revision %d", best.node.Name, best.dir.Path, best.dir.Revision),
 		save:     []step{salvage},
 		snapshot: snapshot,
 	})

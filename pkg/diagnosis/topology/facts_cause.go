@@ -132,7 +132,7 @@ func (r *Report) whyNoPods() cause {
 		return runtimeSilent
 	case !r.Kubelet.Healthy && slices.ContainsFunc(f.KubeletErrors, swapFailure.MatchString):
 		return swapIsOn
-	case f.Kubelet.IsRetrying() && !r.Kubelet.Healthy:
+	case f.Kubelet.IsRetrying() && !r.Kubelet.Healthy && !r.etcdProgram().hasKnownError(kubeletCrashing):
 		return kubeletRetrying
 	case f.Kubelet.IsRestarting() && !r.Kubelet.Healthy:
 		return kubeletCrashing

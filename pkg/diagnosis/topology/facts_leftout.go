@@ -14,7 +14,7 @@ import (
 // exclude marks the nodes that the restore leaves out.
 func (c *ControlPlane) exclude(choice Choice) error {
 	for _, name := range choice.Exclude {
-		if choice.Workers && c.isWorker(name) {
+		if c.isWorker(name) && choice.Workers {
 			continue
 		}
 
@@ -24,7 +24,7 @@ func (c *ControlPlane) exclude(choice Choice) error {
 		n := c.Node(name)
 		if n == nil {
 			err := fmt.Errorf("%w: %q is not one of %s", ErrChoice, name, strings.Join(c.names(), ", "))
-			return hint.New(reason.With(err, reason.NoSuchNode), "name one of these")
+			return hint.New(reason.With(err, reason.NoSuchNode), "name one of these; only status and check can exclude a worker, and need a kubeconfig for that")
 		}
 		n.Excluded = true
 	}

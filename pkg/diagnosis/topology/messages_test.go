@@ -111,6 +111,18 @@ func TestKubeletConfigIsOnlyWrittenIfMissing(t *testing.T) {
 	}
 }
 
+// systemd's next start would only repeat a known error.
+func TestKnownErrorNeedsNoSecondFailure(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]cause{"unknown flag: --gone": kubeletCrashing, "the runtime is not ready yet": kubeletRetrying} {
+		p, _ := failing(theKubelet, line)
+		p.Failure.Kubelet = &symptom.FailedUnit{State: "activating (auto-restart)", Restarting: true}
+		if got := p.whyNoPods(); got != want {
+			t.Errorf("%s: got the cause %d, want %d", line, got, want)
+		}
+	}
+}
+
 // A log can contain the text of anybody who may create a pod, and the word of a message goes into commands for root.
 func TestWordsAreNoCode(t *testing.T) {
 	t.Parallel()

@@ -93,7 +93,7 @@ func summarize(f *finding, problems []NodeProblem) {
 		report     func(string, ...any)
 		rest, next string
 	}{
-		{Failed, f.fail, "are not ready or do not renew their leases", "check its kubelet's log: journalctl -u kubelet"},
+		{Failed, f.fail, "are not ready or do not renew their leases", "start the machine, or delete its Node if it is gone; if it runs, check its kubelet's log: journalctl -u kubelet"},
 		{Unknown, f.doubt, "are ready with an old lease", compareClocks},
 	} {
 		workers := 0
