@@ -65,6 +65,8 @@ func TestPressureIsNamed(t *testing.T) {
 	t.Parallel()
 	input := topologytest.Input("cp1")
 	input.Kubernetes = &topology.Kubernetes{Nodes: []topology.KubeNode{{Name: "cp1", Ready: true, Addresses: []string{"10.0.0.1"}, Pressures: []string{"DiskPressure"}}}}
+	input.ThroughKubernetes = true
+
 	c := newPlane(t, input, topology.Choice{})
 	if c.Verdict.State != topology.StateHealthy || !strings.Contains(c.Verdict.Message, "But cp1 has DiskPressure") || len(c.Unquoted()) != 1 {
 		t.Errorf("%+v", c.Verdict)
