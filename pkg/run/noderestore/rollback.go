@@ -134,7 +134,7 @@ func (m *machine) announce(ctx context.Context, enough func(context.Context, []r
 
 		for i, a := range answers {
 			switch {
-			case m.rollingBack[e.names[i]]:
+			case m.rollingBack[e.names[i]] && !e.follows(a): // a node that still answers may be waiting for this vote
 			case e.hasRead(e.names[i]) && !m.inNewCluster(a):
 			case m.resumedRollback && m.inOldCluster(a): // that node has rolled back earlier
 			default:
