@@ -143,8 +143,24 @@ func (c *ControlPlane) undecidable() advice {
 		a.Append(repair)
 	default:
 		a.Say("No majority shows which data is right.")
-		a.Append(c.saveEach())
+		a.Append(c.saveEach(), c.letVote())
 		a.OnlyChecked = c.needsLargeHashes()
+	}
+	return a
+}
+
+// letVote returns the advice for the members that refuse to start next to one with other data. They may have the right data, and
+// would then complete a majority.
+func (c *ControlPlane) letVote() (a advice) {
+	if c.inPods() {
+		return a
+	}
+
+	const change = "remove the initial corrupt check from etcd's flags until the cluster is healthy"
+	for _, n := range c.votersIn(Stopped) {
+		if inconsistent(n.Report) {
+			a.OnlyIf("or let "+n.Name+" start, so that its data can decide", forNode(n.Name, thenLookAgain(n.Report.etcdProgram().edit(change))...))
+		}
 	}
 	return a
 }

@@ -33,7 +33,8 @@ func thenLookAgain(steps []step) []step {
 // also has the problems that status finds.
 func (r *Report) Judge(runs []Run) Advice {
 	a := r.judgeAlone(runs)
-	if !r.Root || !r.Role.HasEtcd() || !r.Role.HasAPIServer() || len(r.Data.Members) != 1 {
+	isWhole := r.Role.HasEtcd() && r.Role.HasAPIServer() && len(r.Data.Members) == 1
+	if !isWhole || !r.Root || a.State == StateUnknown {
 		return a
 	}
 

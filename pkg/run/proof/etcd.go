@@ -15,10 +15,8 @@ import (
 // next is the hint for problems of members. status considers all members, because the right step for
 // one member depends on the others.
 func (e *evaluation) next() string {
-	return seeStatus + hint.Plugin("status").For(e.scope.Hints)
+	return "see what to do: " + hint.Plugin("status").For(e.scope.Hints)
 }
-
-const seeStatus = "see what to do: "
 
 // members checks that all members return the same list, without learners and members that were never
 // started. After a restore, it compares them with the plan.

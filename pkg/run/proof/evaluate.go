@@ -51,7 +51,7 @@ func Evaluate(facts []Facts, scope Scope) *Report {
 		ask     func(*finding)
 	}
 
-	report := &Report{Results: []Result{}}
+	report := &Report{Results: []Result{}, StatusHint: e.next()}
 	if e.run != nil {
 		report.Run = e.run.Decision
 	}
@@ -369,6 +369,9 @@ type Report struct {
 	Nodes []string `json:"-"` // names of the Nodes in Kubernetes; empty if no API server has listed them
 
 	LeaseExcess time.Duration `json:"-"` // by how much the longest lease of a controller outlasts the default
+
+	StatusHint string `json:"-"` // the value of Result.Next that only refers to status
+
 }
 
 // Err returns ErrFailed if a check failed, ErrUnknown if a check could not be made, and otherwise nil.

@@ -2,7 +2,6 @@ package proof
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/etcd-restore/etcd-restore/pkg/diagnosis/topology"
 )
@@ -15,7 +14,7 @@ func (r *Report) ForVerdict() (k topology.Checks) {
 		switch result.State {
 		case Failed:
 			failed := topology.FailedCheck{Name: result.Check, Evidence: result.Evidence}
-			if !strings.HasPrefix(result.Next, seeStatus) {
+			if result.Next != r.StatusHint {
 				failed.Next = result.Next
 			}
 			k.Failed = append(k.Failed, failed)
