@@ -371,7 +371,6 @@ type Report struct {
 	LeaseExcess time.Duration `json:"-"` // by how much the longest lease of a controller outlasts the default
 
 	StatusHint string `json:"-"` // the value of Result.Next that only refers to status
-
 }
 
 // Err returns ErrFailed if a check failed, ErrUnknown if a check could not be made, and otherwise nil.
