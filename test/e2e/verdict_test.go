@@ -18,7 +18,7 @@ func TestOneVerdict(t *testing.T) {
 		return unwrapped(r.work.Run(t, append([]string{plugin, command}, r.work.SSH()...)...).Stdout)
 	}
 
-	step(t, "status names what it has not checked", func(t *testing.T) {
+	step(t, "status lists the omitted checks", func(t *testing.T) {
 		r.requireNothingLeft(t)
 		requireText(t, onWorkstation(t, "status"), "HEALTHY: ", "Not checked: Admission; see check")
 		requireText(t, unwrapped(r.run(t, "status").Stdout), "HEALTHY: ", "Admission; see node check")

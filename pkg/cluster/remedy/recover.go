@@ -48,7 +48,7 @@ type User interface {
 	// IsGone asks whether a node is gone permanently.
 	IsGone(context.Context, Question) (bool, error)
 
-	// Waiting shows what Recover waits for. Recover calls the returned function when the wait has ended.
+	// Waiting shows the reason for a wait. Recover calls the returned function when the wait has ended.
 	Waiting(what string) (over func())
 	// Note shows the progress.
 	Note(text string)

@@ -10,7 +10,7 @@ func (a SetKernel) Traits() Traits {
 	return onNode("set kernel parameters", string(a.For), ThroughKubelet)
 }
 
-// KernelNeed is what the kubelet needs of the kernel.
+// KernelNeed names a group of kernel parameters that the kubelet needs.
 type KernelNeed string
 
 // The needs.
@@ -32,7 +32,10 @@ type KernelParameter struct {
 
 // Accepts reports whether the kernel may keep a value.
 func (p KernelParameter) Accepts(value int) bool {
-	return value == p.Value || p.AtLeast && value > p.Value
+	if p.AtLeast {
+		return value >= p.Value
+	}
+	return value == p.Value
 }
 
 // String returns the argument of sysctl.

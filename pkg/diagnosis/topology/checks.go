@@ -26,7 +26,7 @@ type Checks struct {
 // FailedCheck is a check that has failed.
 type FailedCheck struct {
 	Name, Evidence string
-	Next           string // what the user can do; may be ""
+	Next           string // a hint for the user; may be ""
 }
 
 // clause names the checks that have failed.

@@ -97,7 +97,7 @@ func TestEachMessageHasExample(t *testing.T) {
 	}
 }
 
-// The log has the same words for a file that is missing, and for one that is invalid. Only the first one may be replaced.
+// The kubelet logs the same error for a missing file and an invalid file. recover must not replace an invalid file.
 func TestKubeletConfigIsOnlyWrittenIfMissing(t *testing.T) {
 	t.Parallel()
 	p, why := failing(theKubelet, "failed to load kubelet config file, path: /var/lib/kubelet/config.yaml")

@@ -79,7 +79,7 @@ func checkKubeletFile(file string) error {
 // newKubeletConfig returns the text that kubeadm would write into the file.
 func (n *Node) newKubeletConfig(ctx context.Context, file string) ([]byte, error) {
 	instance, err := bounded.ReadFile(path.Join(path.Dir(file), instanceConfig), bounded.File)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) { // older versions of kubeadm use flags instead
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // without this file, the kubelet's flags have these settings
 		return nil, err
 	}
 	resolver, err := (&service.Systemd{Name: "systemd-resolved.service"}).Status(ctx)
@@ -94,7 +94,7 @@ func (n *Node) newKubeletConfig(ctx context.Context, file string) ([]byte, error
 	return text, checkKubeletConfig(text, n.Manifests.Path)
 }
 
-// mergeKubeletConfig adds the settings of a node to those of the cluster. resolved is true if systemd-resolved is running.
+// mergeKubeletConfig adds the node's settings to the cluster's settings. resolved is true if systemd-resolved is running.
 func mergeKubeletConfig(stored, instance []byte, resolved bool) ([]byte, error) {
 	var fields, own map[string]json.RawMessage
 	if err := yaml.Unmarshal(stored, &fields); err != nil || len(fields) == 0 {

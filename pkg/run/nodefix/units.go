@@ -230,7 +230,7 @@ func planKubeletRestart(ctx context.Context, n *Node, _ decision.RestartKubelet)
 	return p, nil
 }
 
-// onlyRestart returns what remains of a repair of the kubelet whose cause an interrupted attempt or the user has removed.
+// onlyRestart returns the plan for a kubelet whose fault is already repaired. It restarts the kubelet unless that works.
 func (n *Node) onlyRestart(kubelet *Plan) *Plan {
 	if n.kubeletWorks() {
 		kubelet.Do = doNothing

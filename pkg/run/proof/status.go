@@ -8,7 +8,7 @@ import (
 
 // This file joins the checks and the verdict of status, so that neither contradicts the other.
 
-// ForVerdict returns what the checks add to a healthy verdict.
+// ForVerdict returns the checks that have failed or have no result.
 func (r *Report) ForVerdict() (k topology.Checks) {
 	for _, result := range r.Results {
 		switch result.State {

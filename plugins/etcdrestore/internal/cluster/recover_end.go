@@ -233,7 +233,7 @@ func (r *recovering) describeRestore(result *remedy.Report) {
 	}
 }
 
-// isAnyOf reports whether one of some names is that of a node, of its host or of its member.
+// isAnyOf reports whether names includes a node, by its own name, its host or its member.
 func isAnyOf(plane *topology.ControlPlane, node string, names []string) bool {
 	n := plane.Node(node)
 	return n != nil && slices.ContainsFunc(names, func(name string) bool { return plane.Node(name) == n })
